@@ -124,7 +124,7 @@ tests:
       - series: 'network_ups_tools_ups_status{instance="home",ups="rack",flag="OB"}'
         values: '0x30'
       - series: 'network_ups_tools_ups_status{instance="home",ups="rack",flag="ALARM"}'
-        values: '1x30'
+        values: '1x40'
       - series: 'network_ups_tools_ups_status{instance="home",ups="attic",flag="BYPASS"}'
         values: '1x30'
       - series: 'network_ups_tools_ups_status{instance="home",ups="attic",flag="OFF"}'
@@ -157,7 +157,10 @@ tests:
               description: >-
                 The UPS rack reports that it is not supplying power to its load.
               runbook_url: docs/runbook.md#upsoff
-      - eval_time: 40s
+      - eval_time: 4m50s
+        alertname: UpsAlarm
+        exp_alerts: []
+      - eval_time: 5m10s
         alertname: UpsAlarm
         exp_alerts:
           - exp_labels: { severity: warning, instance: home, ups: rack, flag: ALARM }

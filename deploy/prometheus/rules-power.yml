@@ -101,7 +101,7 @@ groups:
 
       - alert: UpsAlarm
         expr: network_ups_tools_ups_status{flag="ALARM"} == 1
-        for: 30s
+        for: 5m
         labels:
           severity: warning
         annotations:

@@ -910,7 +910,7 @@ spec:
             runbook_url: docs/runbook.md#upsoff
         - alert: UpsAlarm
           expr: network_ups_tools_ups_status{flag="ALARM"} == 1
-          for: 30s
+          for: 5m
           labels:
             severity: warning
           annotations:

@@ -5,7 +5,7 @@ import { type Example, playExample } from '../../../../test/own-alerts/example.t
 import { type Announced, Rig } from '../../../../test/own-alerts/rig.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import type { PowerPlanCluster, UpsReading } from '../../state/features/ups-observation.ts'
-import { recordUpsReadings } from '../../ups/battery/units.ts'
+import { recordUpsReadings, reportUpsProblems } from '../../ups/battery/units.ts'
 import { stepPowerFailurePlan } from '../../ups/step.ts'
 import { POWER_ALERTS } from './ups-conditions.ts'
 
@@ -217,6 +217,20 @@ describe('alerts about power', () => {
     expect(read(rig, {}).words).toEqual([])
     rig.pass(MINUTE)
     expect(read(rig, {}).words).toEqual([])
+  })
+
+  test('the alarm of a UPS is an event at once, and an alert after five minutes', () => {
+    const rig = new Rig()
+    const alarm = { status: ['ALARM', 'OL'] }
+    read(rig, alarm)
+    rig.change((draft) => {
+      reportUpsProblems(draft, PLAN)
+      expect(draft.events.map(({ code }) => code)).toEqual(['ups-alarm'])
+    })
+    rig.pass(5 * MINUTE - SECOND)
+    expect(read(rig, alarm).words).toEqual([])
+    rig.pass(SECOND)
+    expect(read(rig, alarm).words).toEqual(['UpsAlarm firing'])
   })
 
   test('a UPS that stops responding while on battery still counts as on battery', () => {

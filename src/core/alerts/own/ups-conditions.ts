@@ -298,7 +298,8 @@ export const POWER_ALERTS = {
     about: 'ups',
     kind: 'condition',
     means: 'A UPS reports an alarm, such as a missing battery or a failed fan.',
-    forMs: 30_000,
+    // Some healthy UPSes raise the flag for a minute every day. The event `ups-alarm` records that too.
+    forMs: 5 * MINUTE,
     keepFiringMs: MINUTE,
     trigger: 'ups',
     ...upsProblemCondition('alarm', 'reports an alarm', 'The UPS alarm has cleared.'),
