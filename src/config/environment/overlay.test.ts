@@ -48,6 +48,19 @@ describe('overlayEnvironment', () => {
     )
   })
 
+  it.each(['Kasa', 'KASA', ' kasa ', '“kasa”'])(
+    'the variables apply to a device whose driver is typed %j',
+    (driver) => {
+      const file = { powerDevices: [{ ...STRIP, driver }] }
+      const { data, problems } = overlayEnvironment(file, { ...KASA, HOSTS: 'a=10.0.0.1@2' })
+      expect(problems).toEqual([])
+      expect(data).toMatchObject({
+        powerDevices: [{ name: 'rack', address: '10.0.0.9', username: 'u' }],
+        hosts: [{ power: [{ device: 'rack', outlet: 2 }] }],
+      })
+    },
+  )
+
   it('the variables override the only kasa device of a file, and HOSTS maps to it by its name', () => {
     const { data, origins, problems } = overlayEnvironment(
       { powerDevices: [{ name: 'bmc', driver: 'fence' }, STRIP] },

@@ -141,9 +141,7 @@ class EnvironmentOverlay {
   applyKasaVariables(definedNames: readonly VariableName[]): string | undefined {
     const kasaVariables = KASA_VARIABLES.filter((name) => definedNames.includes(name))
     const devices = [...arrayOrEmpty(this.root.powerDevices)]
-    const kasaIndexes = devices.flatMap((device, index) =>
-      isRecord(device) && device.driver === 'kasa' ? [index] : [],
-    )
+    const kasaIndexes = devices.flatMap((device, index) => (isKasaDevice(device) ? [index] : []))
     const nameAt = (index: number) => entryNameOrDefault(devices[index], DEFAULT_STRIP_NAME)
     if (kasaVariables.length > 0 && kasaIndexes.length > 1) {
       // With several Kasa devices, it is unclear which one the KASA_* variables refer to. Only KASA_IP is reported as
@@ -241,6 +239,11 @@ class EnvironmentOverlay {
  */
 function entryNameOrDefault(entry: unknown, defaultName: string): string {
   return isRecord(entry) && typeof entry.name === 'string' ? entry.name : defaultName
+}
+
+/** The variables are applied before `applyCorrections`, so this accepts every spelling that it would correct. */
+function isKasaDevice(device: unknown): boolean {
+  return isRecord(device) && typeof device.driver === 'string' && normalizeWord(device.driver).toLowerCase() === 'kasa'
 }
 
 type InvalidValue = { readonly message: string }
