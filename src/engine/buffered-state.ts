@@ -45,9 +45,13 @@ export class BufferedStateStore {
     return this.#unwrittenChanges.size === 0 && this.#unwrittenEvents.length === 0 && this.#unwrittenAlerts.length === 0
   }
 
-  /** Reports whether all of `changes` are reflected in the in-memory state and have been written to disk. */
+  /**
+   * Reports whether all of `changes` are reflected in the in-memory state and have been written to disk. Of several
+   * changes to one row, the last counts.
+   */
   hasCommitted(changes: readonly Change[]): boolean {
-    return changes.every(
+    const lastChanges = new Map(changes.map((change) => [rowKey(change), change]))
+    return [...lastChanges.values()].every(
       (change) =>
         this.#state[change.collection][change.key] === change.value && !this.#unwrittenChanges.has(rowKey(change)),
     )

@@ -461,6 +461,12 @@ describe('the rows of a service', () => {
   const stored = ({ commits }: FakeJournal) =>
     commits.flatMap(({ changes }) => changes).findLast(({ collection }) => collection === 'disarms')?.value
 
+  test('a write that names a row twice stores its last value', async () => {
+    const { engine, journal } = await watching()
+    expect(engine.write([disarm(undefined), disarm(disarmRowFixture())])).toBe(true)
+    expect(stored(journal)).toEqual(disarmRowFixture())
+  })
+
   test('a row that was written is on disk and in the state until it is removed', async () => {
     const { engine, journal } = await watching()
     expect(engine.write([disarm(disarmRowFixture())])).toBe(true)

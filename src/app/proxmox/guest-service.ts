@@ -72,7 +72,7 @@ export class GuestService {
     },
     allowRestarts: (requests, by) => {
       const targets = []
-      for (const request of requests) {
+      for (const request of new Map(requests.map((each) => [`${each.cluster}/${each.guest}`, each])).values()) {
         const found = this.#findGuest(request)
         if (!found.ok) return found
         targets.push({ tracker: found.monitor.applications, guest: found.guest })

@@ -163,6 +163,10 @@ test('restarts are allowed for all ticked guests or for none, and an allowed gue
   const guests = [GUEST, 'qemu/999'].map((guest) => ({ cluster: cluster(), guest }))
   expect((await request(ROUTES.allowRestarts.path, { guests })).status).toBe(409)
   expect(await listOffered()).toMatchObject([{ guest: GUEST }])
+  // A guest that is named twice counts once.
+  const answer = await request(ROUTES.allowRestarts.path, { guests: [guests[0], guests[0]] })
+  expect(await answer.json()).toMatchObject({ sentence: expect.stringMatching(/applications in app \(102\)\.$/) })
+  await choose({ do: 'allow-restart', isAllowed: false })
   await act({ order: 'allow-restarts', guests: guests.slice(0, 1) })
   expect(await listOffered()).toEqual([])
 })
