@@ -91,6 +91,11 @@ describe('plain text rendering', () => {
     ])
   })
 
+  it('an alert has no line about the runbook if there is no link to it', () => {
+    const alert = sampleAlert({ runbookUrl: 'docs/runbook.md#proxmoxhostdown' })
+    expect(alertLines(alert, sampleMessage()).join('\n')).not.toMatch(/runbook/i)
+  })
+
   it('each summary appears exactly once', () => {
     const alone = sampleMessage({ late: 'delivered 3 h late' })
     expect(titleContainsSummary(alone)).toBe(true)

@@ -49,18 +49,10 @@ export function alertLines(alert: MessageAlert, message: Pick<Message, 'timeZone
     lines.push(`${alert.folded} more ${alert.folded === 1 ? 'alert is' : 'alerts are'} inhibited by this one.`)
   for (const { atMs, sentence } of alert.timeline) lines.push(`${formatTime(atMs, timeZone)} ${sentence}`)
   if (alert.pageUrl !== undefined) lines.push(`Open: ${alert.pageUrl}`)
-  if (alert.runbookUrl !== undefined) lines.push(`Runbook: ${describeRunbook(alert.runbookUrl)}`)
+  // Without `http.url`, built-in alerts have only a relative path, which a reader cannot open.
+  if (alert.runbookUrl?.startsWith(`${BUILT_IN_RUNBOOK_PATH}#`) === false) lines.push(`Runbook: ${alert.runbookUrl}`)
   if (alert.link !== undefined) lines.push(`Source: ${alert.link}`)
   return lines.map(oneLine).filter((line) => line !== '')
-}
-
-/**
- * Formats a runbook URL for display. Without `http.url`, built-in alerts have only a relative runbook path. In that
- * case, the text points the reader to the web UI.
- */
-function describeRunbook(url: string): string {
-  if (!url.startsWith(`${BUILT_IN_RUNBOOK_PATH}#`)) return url
-  return `/runbook${url.slice(BUILT_IN_RUNBOOK_PATH.length)} in the watchdog’s web UI (set http.url to get a link)`
 }
 
 /** Formats the times of a problem, for example `Since 2026-03-01 02:10, updated 02:14`. */
