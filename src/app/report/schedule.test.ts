@@ -33,7 +33,7 @@ function createSite() {
         return true
       },
       log: () => {},
-      buildReport: async () => ({ title: 'Week', attention: [], unknown: [], ignored: [], summary: [] }),
+      buildReport: async () => ({ title: 'Week', attention: [], unknown: [], ignored: [], summary: [], recurring: [] }),
       async sendReport(channel) {
         sent.push(`${channel} ${new Date(wallMs).toString().slice(0, 18)}h`)
         return { channel, ok: true, sentence: '' }
@@ -41,7 +41,7 @@ function createSite() {
       ...overrides,
     }
     const report = { weekly: true, day: 'sunday', at: 9 * 60, ...settings }
-    const configuration = { report, alerting: { channels: CHANNELS } } as unknown as Configuration
+    const configuration = { report, http: {}, alerting: { channels: CHANNELS } } as unknown as Configuration
     await sendWeeklyReports(deps, () => configuration, stop.signal)
   }
   return { sent, runFor }
@@ -81,6 +81,20 @@ test('a report that its channel refuses is tried again until it is accepted', as
   const sendReport = async (channel: string) => ({ channel, ok: ++attempts === 3, sentence: '' })
   await createSite().runFor(7, { sendReport })
   expect(attempts).toBe(3)
+})
+
+test('a risk is shortened once two reports about it were delivered, also across restarts', async () => {
+  const { runFor } = createSite()
+  const recurring = [{ fingerprint: 'a', sentence: 'In full.', reminder: 'In short.' }]
+  const buildReport = async () => ({ title: 'Week', attention: ['In full.'], summary: [], recurring })
+  const delivered: string[] = []
+  await runFor(7, { buildReport, sendReport: async (channel) => ({ channel, ok: false, sentence: '' }) })
+  async function sendReport(channel: string, { lines }: { lines: readonly string[] }) {
+    delivered.push(...lines)
+    return { channel, ok: true, sentence: '' }
+  }
+  for (let week = 0; week < 3; week += 1) await runFor(7, { buildReport, sendReport })
+  expect(delivered).toEqual(['- In full.', '- In full.', '- In short.'])
 })
 
 test.each([

@@ -5,9 +5,9 @@ import type { ReportContent } from '../../core/alerts/delivery/compose.ts'
 import { formatCommands } from '../../core/problems/wording/commands.ts'
 import { activePowerOutage } from '../../core/queries/supply.ts'
 import { getMeta } from '../../core/state/initial.ts'
-import type { ServiceChange, State } from '../../core/state/types.ts'
+import type { Meta, ServiceChange, State } from '../../core/state/types.ts'
 import { DAY_MS, HOUR_MS } from '../../core/time.ts'
-import { toMessageLines, type WeeklyReport } from '../../core/what-if/weekly-report.ts'
+import { countToldRisks, toMessageLines, type WeeklyReport } from '../../core/what-if/weekly-report.ts'
 import type { ChannelTestResult } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { LeaderGate } from '../../ports/pair.ts'
@@ -49,24 +49,29 @@ export async function sendWeeklyReports(
   const { clock, gate, state, log } = deps
   const mayRun = () =>
     !signal.aborted && configuration().report?.weekly === true && gate?.getRefusalReason() === undefined
-  const store = (reportDueMs: number) =>
-    deps.write([{ collection: 'meta', key: 'meta', value: { ...getMeta(state()), reportDueMs } }])
+  const store = (fields: Pick<Meta, 'reportDueMs' | 'toldRisks'>) =>
+    deps.write([{ collection: 'meta', key: 'meta', value: { ...getMeta(state()), ...fields } }])
 
   const isDue = (dueMs: number) => Math.abs(dueMs - (getMeta(state()).reportDueMs ?? dueMs)) > SAME_REPORT_MS
 
   async function deliver(dueMs: number): Promise<void> {
-    const { epoch } = getMeta(state())
+    const { epoch, toldRisks = {} } = getMeta(state())
     for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt += 1) {
       const report = await deps.buildReport()
       const channel = findReportChannel(configuration().report, configuration().alerting.channels)
       if (!mayRun()) return
-      if (attempt === 1 && (!isDue(dueMs) || !store(dueMs))) return
+      if (attempt === 1 && (!isDue(dueMs) || !store({ reportDueMs: dueMs }))) return
       if (channel === undefined) return log('warn', 'The weekly report was not sent, because no channel can take it.')
-      const lines = toMessageLines(report).map((line) => formatCommands(line, configuration().http.url !== undefined))
+      const lines = toMessageLines(report, toldRisks).map((line) =>
+        formatCommands(line, configuration().http.url !== undefined),
+      )
       const content = { id: dueMs.toString(16), title: report.title, lines }
       const permit = await gate?.permit()
       const result = permit?.ok === false ? permit : await deps.sendReport(channel, content)
-      if (result.ok) return
+      if (result.ok) {
+        if (mayRun()) store({ toldRisks: countToldRisks(report, toldRisks) })
+        return
+      }
       log('warn', `The weekly report could not be sent to ${channel}: ${result.sentence}`)
       await clock.sleep(RETRY_INTERVAL_MS, signal)
       // Another instance may have taken over without learning of the stored time, and has then sent the report.
@@ -79,7 +84,7 @@ export async function sendWeeklyReports(
     const { report } = configuration()
     if (report === undefined || !mayRun() || activePowerOutage(state()) !== undefined) continue
     const dueMs = findLastDueMs(report, clock.now().wallMs)
-    if (getMeta(state()).reportDueMs === undefined) store(dueMs)
+    if (getMeta(state()).reportDueMs === undefined) store({ reportDueMs: dueMs })
     else if (isDue(dueMs)) await deliver(dueMs).catch((error) => log('warn', `The weekly report has failed: ${error}`))
   }
 }

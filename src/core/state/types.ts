@@ -206,6 +206,8 @@ export type Meta = {
   readonly recordsProvenOutlets?: boolean
   /** The time at which the last weekly report was due, in Unix milliseconds. It is stored before the report is sent. */
   readonly reportDueMs?: number
+  /** How many weekly reports have given each open risk in full, by the fingerprint of the risk. */
+  readonly toldRisks?: Readonly<Record<string, number>>
   /**
    * The outlets that a previous leader may still turn on. This field and `takeovers` (the times of recent leader
    * changes) are used only with multiple watchdog instances.

@@ -525,6 +525,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     ...text('forcedDryRun'),
     lastBootId: 'id',
     clusterSizes: ['keep'],
+    toldRisks: ['keep'],
     clusterNodes: ['key'],
     inheritedPowerOns: [{ ...keep('until'), ...codes('operation') }],
   },

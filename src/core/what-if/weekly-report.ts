@@ -1,5 +1,6 @@
 import { highestSeverity } from '../alert-catalog/severity.ts'
 import type { Incident, Silence } from '../alert-catalog/types.ts'
+import { computeFingerprint } from '../alerts/fingerprint.ts'
 import { getAlertSummary } from '../alerts/incidents/incident.ts'
 import { createIgnoreFilter } from '../alerts/routing/ignoring.ts'
 import type { buildBackupReport } from '../checks/backups/report.ts'
@@ -8,7 +9,7 @@ import type { buildCheckResult } from '../checks/frame/results.ts'
 import { type ApplicationCounts, summarizeApplications } from '../checks/guests/application-results.ts'
 import type { NodeModel } from '../cluster/model-types.ts'
 import type { EventCode } from '../codes.ts'
-import { formatCount, formatDurationText, stripFinalPeriod } from '../format.ts'
+import { formatCount, formatDurationText, stripFinalPeriod, withoutFigures } from '../format.ts'
 import { summarizeContainers } from '../images/containers.ts'
 import type { CheckedContainer } from '../images/types.ts'
 import { getPresence } from '../power/presence/presence.ts'
@@ -18,7 +19,7 @@ import { describeSelfReset, findTimerProof } from '../queries/hardware-timer.ts'
 import { findLatestRecoveryProof } from '../queries/proofs.ts'
 import type { RiskCode } from '../risk-catalog/catalog.ts'
 import { createRisk, describeRisk, getRiskId, groupRisks, type Risk } from '../risk-catalog/risk.ts'
-import type { Event, State } from '../state/types.ts'
+import type { Event, Meta, State } from '../state/types.ts'
 import { DAY_MS, type Instant } from '../time.ts'
 import { summarizeReturn } from '../ups/return-risks.ts'
 import { computeBatteryBudget } from '../ups/timing/budget.ts'
@@ -71,7 +72,14 @@ export type WeeklyReport = {
   readonly title: string
   /** The entries of `attention` that are risks, each with the name under which it can be accepted. */
   readonly risks: readonly { readonly id: string; readonly sentence: string }[]
+  /** The same risks, with what the message needs to shorten them in later weeks. */
+  readonly recurring: readonly Reminder[]
 } & Readonly<Record<'attention' | 'unknown' | 'ignored' | 'summary' | 'riskIds', readonly string[]>>
+
+/** `fingerprint` changes if the risk does. `reminder` is the short form of `sentence`. */
+type Reminder = Readonly<Record<'fingerprint' | 'sentence' | 'reminder', string>>
+
+type ToldRisks = NonNullable<Meta['toldRisks']>
 
 type Concern = { readonly severity: string; readonly sentence: string }
 
@@ -82,7 +90,9 @@ const SAME_FAILURE_MS = 10 * 60_000
 /** These losses of a guest follow from an event of its host or from its restart, and are not listed separately. */
 const SECONDARY_LOSSES: readonly unknown[] = ['node-failure', 'power-failure', 'boot-start', 'restart']
 const MAX_MESSAGE_CONCERNS = 4
-const MAX_MESSAGE_CONCERN_LENGTH = 150
+const MAX_MESSAGE_CONCERNS_LENGTH = 900
+/** This many messages give a risk in full. Later ones only remind of it. */
+const WEEKS_IN_FULL = 2
 
 /** Says whether the site would get through a failure now. Whatever is unknown or ignored is counted. */
 export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
@@ -157,22 +167,60 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
     ignored: [...ignored, ...toSentences(accepted)],
     summary,
     risks: open.map((risk) => ({ id: getRiskId(risk), sentence: describeRisk(risk) })),
+    recurring: open.map(toReminder),
     riskIds: [...new Set(open.map(getRiskId))],
   }
 }
 
-/** Returns the lines below the title, shortened so that they fit on the screen of a phone. */
-export function toMessageLines({ attention, summary }: WeeklyReport): readonly string[] {
-  const shorten = (text: string) =>
-    text.length <= MAX_MESSAGE_CONCERN_LENGTH
-      ? text
-      : `${text.slice(0, MAX_MESSAGE_CONCERN_LENGTH).replace(/\s+\S*$/, '')}…`
-  const omittedCount = attention.length - MAX_MESSAGE_CONCERNS
+/** Returns the lines below the title. They leave out whole entries, so that they fit on the screen of a phone. */
+export function toMessageLines(report: WeeklyReport, told: ToldRisks = {}): readonly string[] {
+  const listed = listMessageConcerns(report, told)
+  const omittedCount = report.attention.length - listed.length
   return [
-    ...attention.slice(0, MAX_MESSAGE_CONCERNS).map((sentence) => `- ${shorten(sentence)}`),
+    ...listed.map(({ text }) => `- ${text}`),
     ...(omittedCount > 0 ? [`- ${omittedCount} more: run proxmox-watchdog report.`] : []),
-    ...summary,
+    ...report.summary,
   ]
+}
+
+/** Returns what has been told once the message about `report` is delivered. A risk that has changed or ended is forgotten. */
+export function countToldRisks(report: WeeklyReport, told: ToldRisks): ToldRisks {
+  const listed = new Set(listMessageConcerns(report, told).map(({ fingerprint }) => fingerprint))
+  return Object.fromEntries(
+    report.recurring.flatMap(({ fingerprint }) => {
+      const count = Math.min(WEEKS_IN_FULL, (told[fingerprint] ?? 0) + (listed.has(fingerprint) ? 1 : 0))
+      return count === 0 ? [] : [[fingerprint, count]]
+    }),
+  )
+}
+
+/** Picks the most severe concerns that fit into the message. The first is listed however long it is. */
+function listMessageConcerns({ attention, recurring }: WeeklyReport, told: ToldRisks) {
+  const concerns = attention.slice(0, MAX_MESSAGE_CONCERNS).map((sentence) => {
+    const risk = recurring.find((each) => each.sentence === sentence)
+    const isOld = risk !== undefined && (told[risk.fingerprint] ?? 0) >= WEEKS_IN_FULL
+    return { text: isOld ? risk.reminder : sentence, fingerprint: risk?.fingerprint }
+  })
+  let length = 0
+  return concerns.filter(({ text }, index) => {
+    length += text.length
+    return index === 0 || length <= MAX_MESSAGE_CONCERNS_LENGTH
+  })
+}
+
+function toReminder(risk: Risk): Reminder {
+  const id = getRiskId(risk)
+  // Figures such as a battery's runtime differ every week.
+  const text = withoutFigures(risk.sentence)
+  const fingerprint = computeFingerprint({
+    id,
+    severity: risk.severity,
+    subjects: risk.subjects.toSorted().join(),
+    text,
+  })
+  const [mainClause = ''] = risk.sentence.split(/\. |, (?:because|so) /)
+  const reminder = `Unchanged: ${stripFinalPeriod(mainClause)}. To accept it, run proxmox-watchdog alerts ignore ${id}.`
+  return { fingerprint, sentence: describeRisk(risk), reminder }
 }
 
 function toSentences(concerns: readonly Concern[]): string[] {

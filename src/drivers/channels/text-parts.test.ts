@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { hostileMessage, missingAlertIndexes } from '../../../test/support/drivers/channels/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../../../test/support/drivers/channels/sample-message.ts'
+import { composeReportMessage } from '../../core/alerts/delivery/compose.ts'
 import { splitIntoTextParts, type TextLimits } from './text-parts.ts'
 
 const characters: TextLimits = { maxTitleSize: 100, maxText: 1000, measure: (text) => text.length }
@@ -20,6 +21,14 @@ const many = (count: number, description = 'No probe has answered.') =>
   })
 
 describe('text parts', () => {
+  it('a weekly report that is too long for a post ends after a whole line, and says where the rest is', () => {
+    const lines = ['a', 'b', 'c', 'd'].map((letter) => `${letter.repeat(300)}.`)
+    const message = composeReportMessage({ id: '1', title: 'Week 1', lines }, { sender: 'pi' }, 0)
+    expect(splitIntoTextParts(message, characters).map(({ text }) => text)).toEqual([
+      [...lines.slice(0, 3), 'For the rest, run `proxmox-watchdog report`.', '', '— pi'].join('\n'),
+    ])
+  })
+
   it('a message that fits is one post with its details and sender', () => {
     expect(splitIntoTextParts(sampleMessage({ late: 'delivered 3 h late' }), characters)).toMatchObject([
       {

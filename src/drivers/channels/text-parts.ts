@@ -28,6 +28,7 @@ const MIN_ALERT_SIZE = 200
 /** The minimum size of a truncated line. If less space is left, the line is dropped. */
 const MIN_LINE_SIZE = 20
 const PARAGRAPH_SEPARATOR = '\n\n'
+const REST_OF_REPORT = 'For the rest, run `proxmox-watchdog report`.'
 
 /**
  * Splits a message into plain-text posts for channels with a length limit, starting with the alert at `startIndex`. An
@@ -69,7 +70,16 @@ function renderAlertBlocks(message: Message, availableSize: number, size: TextLi
   const total = blocks.reduce((sum, lines) => sum + size(lines.join('\n')) + size(PARAGRAPH_SEPARATOR), 0)
   const share = Math.floor((availableSize * TARGET_POST_COUNT) / Math.max(1, blocks.length)) - size(PARAGRAPH_SEPARATOR)
   const max = total <= availableSize ? availableSize : Math.min(availableSize, Math.max(MIN_ALERT_SIZE, share))
-  return blocks.map((lines) => fitLines(lines, max, size))
+  const shorten = message.kind === 'report' ? fitReportLines : fitLines
+  return blocks.map((lines) => shorten(lines, max, size))
+}
+
+/** Leaves out the last lines of a weekly report that is too long, so that no advice ends in the middle. */
+function fitReportLines(lines: readonly string[], max: number, size: TextLimits['measure']): string {
+  const kept = [...lines]
+  let text = kept.join('\n')
+  while (size(text) > max && kept.pop() !== undefined) text = [...kept, REST_OF_REPORT].join('\n')
+  return truncateToSize(text, max, size)
 }
 
 function fitLines(lines: readonly string[], max: number, size: TextLimits['measure']): string {

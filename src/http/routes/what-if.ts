@@ -23,7 +23,9 @@ export function addWhatIfRoutes(app: Hono, daemon: Daemon): void {
   }
   app.get(ROUTES.report.path, async (context) => {
     const report = await daemon.weeklyReport?.()
-    return report ? context.json(report) : errorResponse(context, 'unavailable', 'This instance cannot build a report.')
+    if (report === undefined) return errorResponse(context, 'unavailable', 'This instance cannot build a report.')
+    const { recurring, ...response } = report
+    return context.json(response)
   })
   app.get(ROUTES.cutWarnings.path, (context) => {
     const [state, name] = [daemon.state(), context.req.param('host')]

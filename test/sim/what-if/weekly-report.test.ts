@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
+import { createRisk } from '../../../src/core/risk-catalog/risk.ts'
 import {
   buildWeeklyReport,
+  countToldRisks,
   listPredictedRisks,
   toMessageLines,
   type WeeklyReportInput,
@@ -131,10 +133,60 @@ test.each([
 })
 
 test('the message about a site with many problems stays short, and says how many it leaves out', () => {
-  const firing = Array.from({ length: 100 }, (_, index) => alert(`${index} ${'word '.repeat(100)}`))
-  const text = toMessageLines(build({ firing })).join('\n')
-  expect(text).toContain('- 96 more: run proxmox-watchdog report.')
-  expect(text.length).toBeLessThan(1_000)
+  const write = (words: number) => {
+    const firing = Array.from({ length: 100 }, (_, index) => alert(`${index} ${'word '.repeat(words)}`))
+    return toMessageLines(build({ firing })).join('\n')
+  }
+  expect(write(5)).toContain('- 96 more: run proxmox-watchdog report.')
+  expect(write(100)).toContain('- 99 more: run proxmox-watchdog report.')
+  expect(write(100).length).toBeLessThan(1_000)
+})
+
+const SENTENCE = 'If pve1 fails, no alert can leave, because every channel needs guest opnsense (110) on pve1.'
+const noPath = (details: object = {}) => createRisk('no-alert-path', SENTENCE, { subjects: ['pve1'], ...details })
+const IN_FULL = `- ${SENTENCE} ${noPath().remedy} Run sudo proxmox-watchdog setup notifications.`
+const IN_SHORT =
+  '- Unchanged: If pve1 fails, no alert can leave. To accept it, run proxmox-watchdog alerts ignore no-alert-path.'
+
+/** Sends one report for each entry, and returns the first line of each message. */
+function sendWeeks(...weeks: Parameters<typeof build>[0][]) {
+  let told = {}
+  return weeks.map((facts) => {
+    const report = build(facts)
+    const [line] = toMessageLines(report, told)
+    told = countToldRisks(report, told)
+    return line
+  })
+}
+
+test('the message gives the advice for a risk in whole sentences', () => {
+  expect(toMessageLines(build({ risks: [noPath()] }))[0]).toBe(IN_FULL)
+})
+
+test('after two weeks, an unchanged risk takes one short line that says how to accept it', () => {
+  const week = { risks: [noPath()] }
+  expect(sendWeeks(week, week, week, week)).toEqual([IN_FULL, IN_FULL, IN_SHORT, IN_SHORT])
+})
+
+test.each([
+  ['it has become graver', [{ risks: [noPath({ severity: 'critical' })] }]],
+  ['it concerns another host', [{ risks: [noPath({ subjects: ['pve1', 'pve2'] })] }]],
+  ['it has returned', [{}, { risks: [noPath()] }]],
+])('an old risk is given in full again if %s', (_, later) => {
+  const week = { risks: [noPath()] }
+  expect(sendWeeks(week, week, week, ...later).at(-1)).toBe(IN_FULL)
+})
+
+test('a risk counts as unchanged if only its figures differ, but not if its consequence does', () => {
+  const week = (sentence: string) => ({ risks: [createRisk('host-failure', sentence)] })
+  const weeks = ['It takes 4 min.', 'It takes 5 min.', 'It takes 6 min.', 'It stays down.'].map(week)
+  expect(sendWeeks(...weeks).map((line) => line?.startsWith('- Unchanged'))).toEqual([false, false, true, false])
+})
+
+test('a risk that earlier messages have only counted is given in full', () => {
+  const risks = [noPath()]
+  const crowded = { risks, firing: ['a', 'b', 'c', 'd'].map((name) => alert(`${name} is down`)) }
+  expect(sendWeeks(crowded, crowded, { risks }).at(-1)).toBe(IN_FULL)
 })
 
 test('a concern keeps the name of a storage that is called like the host', () => {
