@@ -50,7 +50,7 @@ export async function compareOutlets(
     listOutletConflicts(facts, host).map(({ code, sentence }) => ({
       code,
       sentence,
-      remedy: getConflictRemedy(code, host.name),
+      remedy: getConflictRemedy(code, host.name, policy),
     })),
   )
   return { warnings: [...conflicts, ...faults], comparisonErrors }

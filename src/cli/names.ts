@@ -68,7 +68,7 @@ export function filterClustersByName(clusters: readonly Cluster[], requestedName
 export function unknownClusterFailure(clusters: readonly Cluster[], name: string | undefined): CliFailure {
   const clusterNames = clusters.map((cluster) => cluster.name).join(', ')
   if (clusters.length === 0) {
-    const sentence = 'No Proxmox cluster is configured: add one under `proxmox` in the configuration.'
+    const sentence = 'No Proxmox cluster is configured: add one under `proxmox` in the configuration file.'
     return { ok: false, exit: 'no', sentence }
   }
   const sentence =

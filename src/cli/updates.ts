@@ -9,7 +9,7 @@ import {
 } from '../api/text/updates.ts'
 import { formatList } from '../core/format.ts'
 import type { DrainOptions } from '../core/state/features/updates.ts'
-import { type Cli, fail } from './cli.ts'
+import { type Cli, fail, wordSetupAdvice } from './cli.ts'
 import type { Client, Reply } from './client.ts'
 import { confirm } from './confirm.ts'
 import type { ExitStatus } from './exit-codes.ts'
@@ -35,9 +35,10 @@ const MAX_UNREACHABLE_MS = 1_800_000
 
 export async function status(cli: Cli, client: Client, flags: UpdateFlags): Promise<ExitStatus> {
   const fetchUpdates = () => client.call('updates')
+  const render: typeof renderUpdates = (updates, canvas) => wordSetupAdvice(cli, renderUpdates(updates, canvas))
   return flags.watch === true
-    ? watch(cli, fetchUpdates, flags, renderUpdates)
-    : printReply(cli, await fetchUpdates(), flags, renderUpdates)
+    ? watch(cli, fetchUpdates, flags, render)
+    : printReply(cli, await fetchUpdates(), flags, render)
 }
 
 export async function history(cli: Cli, client: Client, flags: UpdateFlags): Promise<ExitStatus> {

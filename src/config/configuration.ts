@@ -2,6 +2,7 @@ import { dirname, resolve as resolvePath } from 'node:path'
 import { isRecord } from '../core/json.ts'
 import type { LivenessLevel } from '../core/state/features/evidence.ts'
 import type { DeviceRef } from '../core/state/features/power.ts'
+import type { Variables } from '../core/variable-advice.ts'
 import { resolveAlerting } from './alerting.ts'
 import type { ConfigFinding } from './checks/finding.ts'
 import { checkUpsSection } from './checks/ups.ts'
@@ -36,6 +37,7 @@ export function resolveConfiguration(
   data: unknown,
   registries: Registries,
   file?: string,
+  variables?: Variables,
 ): ResolvedConfiguration {
   const targets: ProbedTarget[] = []
   // Caches the probes that are given by name alone, such as `icmp`. They are the same for every host.
@@ -49,7 +51,7 @@ export function resolveConfiguration(
     targets.push({ probes, path: [...path, 'probes'] })
     return probes
   }
-  const configuration = buildConfiguration(parsed, data, registries, resolveProbes, file)
+  const configuration = buildConfiguration(parsed, data, registries, resolveProbes, file, variables)
   const isIntervalSet = valueAt(data, ['rounds', 'interval']) !== undefined
   const findings = [
     ...targets.flatMap(findDuplicateProbes),
@@ -72,6 +74,7 @@ export function buildConfiguration(
   registries: Registries,
   resolveProbes: ProbeResolver,
   file?: string,
+  variables?: Variables,
 ) {
   const { channels, alerts, hooks, relay, heartbeats, deadman, guests, ...sections } = parsed
   const { rounds, recovery, http } = sections
@@ -84,6 +87,8 @@ export function buildConfiguration(
     ...sections,
     /** The configuration file, or undefined if the configuration came from the environment alone. */
     file,
+    /** The environment variables that replace or override the file. */
+    ...(variables && { variables }),
     /** The absolute path of the state directory. */
     stateDirectory: toAbsolute(parsed.stateDirectory),
     http: tls === undefined ? http : { ...http, tls },

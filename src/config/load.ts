@@ -13,7 +13,7 @@ import { buildConfigOutline } from './checks/outline.ts'
 import type { Configuration } from './configuration.ts'
 import { resolveConfiguration } from './configuration.ts'
 import { overlayEnvironment } from './environment/overlay.ts'
-import type { Environment } from './environment/variables.ts'
+import { type Environment, findVariablesInUse } from './environment/variables.ts'
 import { collectSchemaKeys, configurationJsonSchema, type JsonSchema } from './json-schema.ts'
 import { type ConfigurationProblem, sortProblems, type Warning } from './problem.ts'
 import { applyCorrections } from './problems/corrections.ts'
@@ -99,7 +99,8 @@ function parseAndValidate({ file, text, env }: ConfigurationSource, registries: 
   const findings = checkConsistency(data, registries)
   const problems = [...readResult.problems, ...overlaid.problems]
   if (parsed.success) {
-    const resolved = resolveConfiguration(parsed.data, data, registries, file)
+    const variables = findVariablesInUse(env, text !== undefined)
+    const resolved = resolveConfiguration(parsed.data, data, registries, file, variables)
     append(findings, resolved.findings)
     if (findings.length + problems.length === 0) {
       const rawConfiguration = { data: data as Record<string, unknown>, origins: overlaid.origins }

@@ -13,7 +13,7 @@ import { DEFAULT_MAX_WATTS } from './schema/power-devices.ts'
  * that would cut the watchdog's own power.
  */
 export function toPolicy(configuration: Configuration, ownAddresses: readonly string[] = []): Policy {
-  const { rounds, recovery, powerDevices } = configuration
+  const { rounds, recovery, powerDevices, variables } = configuration
   const devices = new Map(powerDevices.map((device) => [device.name, device]))
   const refs = Map.groupBy(
     configuration.hosts.flatMap((host) => host.levels.flat()),
@@ -33,6 +33,7 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
     deviceCheckMs: configuration.deviceCheckMs,
     disabledAlerts: configuration.alerting.alerts.disable,
     ...((restart || startMissed) && { guests: { restart, startMissed } }),
+    ...(variables && { variables }),
     ups: configuration.ups?.policy,
     updates: configuration.updates,
     hosts: configuration.hosts.map((host) => ({

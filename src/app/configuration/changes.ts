@@ -66,7 +66,7 @@ function hashStartupOnlySettings({ file, stateDirectory, history, log, pair, htt
 
 /** Returns a hash of each setting that a reload applies, keyed by its name in the configuration file. */
 function hashReloadableSettings(configuration: Configuration): Digests {
-  const { file, stateDirectory, history, log, pair, http, alerting, ...sections } = configuration
+  const { file, variables, stateDirectory, history, log, pair, http, alerting, ...sections } = configuration
   const { listen, port, tls, ...access } = http
   const { expectations, ...notifications } = alerting
   return hashSections({ ...sections, ...notifications, deadman: expectations, http: access })

@@ -37,7 +37,7 @@ export function computeConfigDigests(configuration: Configuration): Record<strin
  * Leaves out the defaults and derived fields that older versions do not have, so that the same file has the same digests
  * while the instances are upgraded one by one. test/released/pair-settings.test.ts fails if a field is missing here.
  */
-function toReleasedShape({ undecidedRepairs, ...configuration }: Configuration) {
+function toReleasedShape({ undecidedRepairs, variables, ...configuration }: Configuration) {
   const { proxmox, ups, hosts } = configuration
   const isInCluster = (name: string) =>
     hosts.some((host) => host.name === name && proxmox.some(({ cluster }) => cluster === host.cluster))

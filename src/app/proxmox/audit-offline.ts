@@ -35,7 +35,7 @@ export async function auditOffline(configuration: Configuration): Promise<readon
     // guest that runs the watchdog.
     await Promise.all(watches.map((watch) => watch.refresh(['guests', 'replication', 'storage', 'ceph'])))
     const risks = audit(await collectAuditInput({ configuration, clock, watches, shells, hostMatcher, disarmed: [] }))
-    return fitToMachine(risks, { lacksSudo: lacksSudo() })
+    return fitToMachine(risks, { lacksSudo: lacksSudo(), variables: configuration.variables })
   } finally {
     await Promise.all(watches.map((watch) => watch.close()))
   }

@@ -6,6 +6,7 @@ import { findInstallation } from '../../app/setup/installation.ts'
 import { readPendingToken } from '../../app/setup/pending-token.ts'
 import { proposeSettings } from '../../app/setup/proposals.ts'
 import { definedVariableNames } from '../../config/environment/variables.ts'
+import { SETUP_BLOCKERS } from '../../core/variable-advice.ts'
 import { type Cli, fail } from '../cli.ts'
 import { listLocalNetworks } from '../discover-network.ts'
 import { type ExitStatus, exitCode } from '../exit-codes.ts'
@@ -97,7 +98,7 @@ export async function runSetup(
   if (!found.ok) return fail(cli, { exit: 'noPermission', sentence: found.sentence })
   const { installation } = found
   addServiceEnvironment(installation.file, cli.env)
-  const overridingVariable = definedVariableNames(cli.env).find((name) => name === 'HOSTS' || name === 'KASA_IP')
+  const overridingVariable = definedVariableNames(cli.env).find((name) => SETUP_BLOCKERS.includes(name))
   if (overridingVariable !== undefined) {
     const sentence = `The environment variable ${overridingVariable} is set and would override the configuration that setup writes. Either keep using environment variables, or unset them and enter the hosts and the power strip in setup.`
     return fail(cli, { exit: 'configuration', sentence })

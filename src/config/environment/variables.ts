@@ -1,3 +1,5 @@
+import type { Variables } from '../../core/variable-advice.ts'
+
 export type Environment = Readonly<Record<string, string | undefined>>
 
 type Variable = {
@@ -116,4 +118,10 @@ export function definedVariableNames(env: Environment): VariableName[] {
   return ENVIRONMENT_VARIABLES.map(({ name }) => name).filter(
     (name) => name !== 'MODE' && readVariable(env, name) !== undefined,
   )
+}
+
+/** Returns the variables that advice has to respect, or undefined if there are none. */
+export function findVariablesInUse(env: Environment, hasFile: boolean): Variables | undefined {
+  const names = definedVariableNames(env).filter((name) => name !== 'KASA_USERNAME' && name !== 'KASA_PASSWORD')
+  return names.length === 0 ? undefined : { names, hasFile }
 }

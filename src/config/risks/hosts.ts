@@ -4,6 +4,7 @@ import { formatTruncatedList } from '../../core/format.ts'
 import { createRisk, type Risk } from '../../core/risk-catalog/risk.ts'
 import { createNoPowerDeviceRisk, createUnmatchedRunsInRisk } from '../../core/risks/installation.ts'
 import { NOT_A_NODE } from '../../core/state/policy.ts'
+import { isSetByVariable } from '../../core/variable-advice.ts'
 import { defaultGatewayProbe, isOwnAddress } from '../addresses.ts'
 import type { Configuration, HostConfiguration } from '../configuration.ts'
 import type { ProxmoxConfiguration } from '../proxmox.ts'
@@ -117,7 +118,9 @@ export const mistypedAddressRisk: RiskRule = (configuration) =>
     const correctedAddress = address.replaceAll(/o/gi, '0').replaceAll(/[il]/gi, '1')
     if (isIP(address) !== 0 || isIP(correctedAddress) !== 4) return []
     const sentence = `The address of ${name} (${address}) looks like an IP address with a letter in place of a digit, so it is treated as a host name.`
-    const remedy = `Write \`address: ${correctedAddress}\`.`
+    const isInVariable =
+      isSetByVariable(configuration.variables, 'HOSTS') && configuration.hosts.some((host) => host.name === name)
+    const remedy = isInVariable ? `Write ${correctedAddress} in HOSTS.` : `Write \`address: ${correctedAddress}\`.`
     return [createRisk('address-mistyped', sentence, { subjects: [name], remedy })]
   })
 

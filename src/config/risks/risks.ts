@@ -66,7 +66,7 @@ const MACHINE_RULES: readonly RiskRule[] = [
 /** Returns the risks of a valid configuration, the gravest first. */
 export function findConfigurationRisks(configuration: Configuration, machine: MachineFacts = {}): Risk[] {
   const risks = [...SETTING_RULES, ...OFFLINE_RULES, ...MACHINE_RULES].flatMap((rule) => rule(configuration, machine))
-  return fitToMachine(risks, machine).sort(compareSeverity)
+  return fitToMachine(risks, { ...machine, variables: configuration.variables }).sort(compareSeverity)
 }
 
 export const findSettingRisks = memoizeByIdentity((configuration: Configuration) =>
@@ -75,5 +75,5 @@ export const findSettingRisks = memoizeByIdentity((configuration: Configuration)
 
 export function findMachineRisks(configuration: Configuration, machine: MachineFacts): Risk[] {
   const risks = MACHINE_RULES.flatMap((rule) => rule(configuration, machine))
-  return fitToMachine(risks, machine)
+  return fitToMachine(risks, { ...machine, variables: configuration.variables })
 }

@@ -4,6 +4,7 @@ import { getClusterFeeds } from '../state/initial.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
+import { RUNS_IN_REMEDY_WITHOUT_FILE } from '../variable-advice.ts'
 import { findSubnet, ROUTED } from './subnets.ts'
 
 /** A host together with its guests, or one guest, such as `{ cluster: 'main', guest: 'lxc/105' }`. */
@@ -77,8 +78,13 @@ export function listGuestStorages(
   )
 }
 
-export const RUNS_IN_REMEDY =
+const RUNS_IN_REMEDY =
   'Set `runsIn` (with `proxmox-watchdog setup proxmox --runs-in ID`, or the variable RUNS_IN) to the ID of that guest, or to `none` if it is on none of the hosts. Without `proxmox`, set `runsHere: true` for its host, or, for a pod that moves, accept the risk with `recovery.acceptSelfCut` (ACCEPT_SELF_CUT=true).'
+
+/** Says how to tell the watchdog where it runs. */
+export function adviseOnRunsIn({ policy: { variables } }: State): string {
+  return variables?.hasFile === false ? RUNS_IN_REMEDY_WITHOUT_FILE : RUNS_IN_REMEDY
+}
 
 /** Explains that several guests may be the watchdog's own, if that is so. None of their hosts is power-cycled. */
 export function describeLookalikeGuests(map: DependencyMap): string | undefined {

@@ -1,4 +1,4 @@
-import { RUNS_IN_REMEDY, runsWatchdog } from '../dependencies/queries.ts'
+import { adviseOnRunsIn, runsWatchdog } from '../dependencies/queries.ts'
 import { firstUsableDeviceLevel, isSelfCutAccepted, turnsOnByItself } from '../power/level.ts'
 import { OFF_COMMAND_SEND_DEADLINE_MS, type OutletProgress } from '../state/features/power.ts'
 import type { HostPolicy } from '../state/policy.ts'
@@ -35,7 +35,7 @@ const NOT_SEEN_UP: SelfCutObstacle = {
 export function checkHostMayRunWatchdog({ state, host, purpose, ownOperation, now }: GuardContext): string | undefined {
   if (runsWatchdog(state, host.name) !== 'unknown') return undefined
   if (state.policy.acceptSelfCut !== true)
-    return `The watchdog runs in a guest, and has never been able to rule out that it is on ${host.name}. ${RUNS_IN_REMEDY}`
+    return `The watchdog runs in a guest, and has never been able to rule out that it is on ${host.name}. ${adviseOnRunsIn(state)}`
   const isUnarmed = ownOperation?.outlets.some(
     (outlet) => outlet.step === 'turning-off' && !isTimerRunning(outlet, now),
   )

@@ -13,6 +13,7 @@ import { getPolicyIndex, listHostOutlets } from '../state/policy-index.ts'
 import { listOperations } from '../state/rows.ts'
 import type { HostRecord, State } from '../state/types.ts'
 import { DAY_MS, type Instant } from '../time.ts'
+import { isSetByVariable } from '../variable-advice.ts'
 import type { Guard, GuardContext } from './guard.ts'
 import { ALL_PURPOSES, RECOVERY_ONLY } from './guard.ts'
 import { checkHostMayRunWatchdog } from './own-host.ts'
@@ -219,8 +220,11 @@ function checkCycleLimit({ state, now, record, ownOperation }: GuardContext): st
   if (record.lockout !== undefined) return record.lockout.sentence
   const { maxCyclesPerOutage, maxCyclesPerDay } = state.policy
   const cycles = record.outage?.cycles ?? 0
-  if (cycles >= maxCyclesPerOutage)
-    return `${describeCycles(record, cycles)}, the limit for one outage (recovery.maxCyclesPerOutage).`
+  if (cycles >= maxCyclesPerOutage) {
+    const isVariable = isSetByVariable(state.policy.variables, 'MAX_POWER_CYCLES')
+    const setting = isVariable ? 'MAX_POWER_CYCLES' : 'recovery.maxCyclesPerOutage'
+    return `${describeCycles(record, cycles)}, the limit for one outage (${setting}).`
+  }
   const recentCycles = countCyclesInLastDay(state, record, now)
   if (recentCycles >= maxCyclesPerDay)
     return `${describeCycles(record, recentCycles)}, the limit for 24 hours (recovery.maxCyclesPerDay).`

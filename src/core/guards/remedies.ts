@@ -5,6 +5,7 @@ import { findPresence } from '../power/presence/presence.ts'
 import { requestsForTarget } from '../power/requests.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
+import { describeHostsSource, isSetByVariable, wordForVariables } from '../variable-advice.ts'
 import { type Advice, withPreface } from './advice.ts'
 import { describeSelfCutObstacle, findSelfCutObstacle } from './own-host.ts'
 import { findHubLostInCut } from './own-hub.ts'
@@ -15,7 +16,9 @@ type Remedies = Readonly<Partial<Record<GuardCode, (host: string, state: State) 
 
 const say = (text: string) => (): Advice => ({ text })
 const restartByHand = say('Check its console, and restart it by hand.')
-const checkOutlet = say('Restart it by hand, and check its outlet in the configuration.')
+const checkOutlet = (_host: string, { policy }: State): Advice => ({
+  text: `Restart it by hand, and check its outlet in ${describeHostsSource(policy.variables)}.`,
+})
 const checkNetwork = say('Check the network between it and the watchdog.')
 const cycleOnRequest = (target: string): Advice => ({
   text: 'Check its console, or',
@@ -31,9 +34,10 @@ const LASTING_REMEDIES: Remedies = {
   'may-run-here'(name, state) {
     const host = getPolicyIndex(state.policy).host(name)
     const obstacle = host && findSelfCutObstacle(state, host)
+    const { variables } = state.policy
     const advice = obstacle
-      ? describeSelfCutObstacle(name, obstacle)
-      : 'Then set runsIn to say where the watchdog runs.'
+      ? wordForVariables(describeSelfCutObstacle(name, obstacle), variables)
+      : `Then set ${isSetByVariable(variables, 'RUNS_IN') ? 'RUNS_IN' : 'runsIn'} to say where the watchdog runs.`
     return { text: `${restartByHand().text} ${advice}` }
   },
   'protected-outlet': restartByHand,
@@ -118,9 +122,11 @@ export function isOwnHostOutOfReach(state: State, host: string): boolean {
 export function adviseOnOwnHost(state: State, host: string): string | undefined {
   if (!isOwnHostOutOfReach(state, host)) return undefined
   const { address } = getPolicyIndex(state.policy).host(host) ?? {}
-  const next = state.liveHosts[host]?.wedgedRounds
-    ? 'If they are in order, check pveproxy at its console.'
-    : 'If it has a new address, run proxmox-watchdog setup proxmox.'
+  const { variables } = state.policy
+  const correction = isSetByVariable(variables, 'HOSTS')
+    ? 'If it has a new address, correct HOSTS.'
+    : wordForVariables('If it has a new address, run proxmox-watchdog setup proxmox.', variables)
+  const next = state.liveHosts[host]?.wedgedRounds ? 'If they are in order, check pveproxy at its console.' : correction
   return `${host} is running, because the watchdog runs on it. Check its address (${address}), the network and the firewall. ${next}`
 }
 

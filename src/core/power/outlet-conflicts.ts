@@ -4,6 +4,7 @@ import { memoizeByIdentity } from '../state/memoize.ts'
 import type { HostPolicy, Policy } from '../state/policy.ts'
 import { getPolicyIndex, listHostOutlets } from '../state/policy-index.ts'
 import type { PinnedDeviceIdentity, State } from '../state/types.ts'
+import { isSetByVariable } from '../variable-advice.ts'
 
 /** A conflict between a host's configured outlet and what the device reports. */
 export type OutletConflict = {
@@ -110,14 +111,15 @@ export function reportOutletConflicts(
     for (const { code, ref, sentence } of listOutletConflicts(state, host, baseline?.device)) {
       const before = baseline?.pin === undefined ? undefined : { ...state, pins: { [baseline.device]: baseline.pin } }
       if (before !== undefined && findOutletConflict(before, host, ref)?.code === code) continue
-      draft.report(code, `${sentence} ${getConflictRemedy(code, host.name)}`, { host: host.name, ...ref })
+      draft.report(code, `${sentence} ${getConflictRemedy(code, host.name, state.policy)}`, { host: host.name, ...ref })
     }
   }
 }
 
-export function getConflictRemedy(code: OutletConflict['code'], host: string): string {
-  if (code === 'outlet-missing') return 'The outlet cannot be switched. Correct `outlet` in the configuration.'
-  return `${host} will not be power-cycled automatically through this outlet until the conflict is resolved. Correct \`outlet\` in the configuration, rename the outlet on the device, or run proxmox-watchdog outlets verify ${host}.`
+export function getConflictRemedy(code: OutletConflict['code'], host: string, { variables }: Policy): string {
+  const setting = isSetByVariable(variables, 'HOSTS') ? 'the outlet in HOSTS' : '`outlet` in the configuration'
+  if (code === 'outlet-missing') return `The outlet cannot be switched. Correct ${setting}.`
+  return `${host} will not be power-cycled automatically through this outlet until the conflict is resolved. Correct ${setting}, rename the outlet on the device, or run proxmox-watchdog outlets verify ${host}.`
 }
 
 /**

@@ -1,3 +1,5 @@
+import { RUNS_IN_REMEDY_WITHOUT_FILE } from '../variable-advice.ts'
+
 export type RiskDeclaration = {
   /** The usual severity. `info` is for an offer, a note, or something that has not been tested. */
   readonly severity: 'info' | 'warning' | 'critical'
@@ -6,6 +8,8 @@ export type RiskDeclaration = {
   readonly impact?: string
   /** The way out, as a sentence. If it depends on the site, the code that finds the risk supplies it or the command. */
   readonly remedy?: string
+  /** Replaces `remedy` if only environment variables configure the watchdog, and they offer another way out. */
+  readonly remedyWithoutFile?: string
   /** The arguments of the proxmox-watchdog command that removes the risk, or a call of systemctl. */
   readonly command?: string
   /** Set if it takes more hardware, another layout or act mode to remove the risk. */
@@ -31,7 +35,7 @@ export const RISK_CATALOG = {
     'no-card-reset': { severity: 'warning', command: 'setup ssh --reset-hung-cards' },
     'node-package-idle': { severity: 'warning', command: 'nodes install --all' },
     'outlet-unproven': { severity: 'warning' },
-    'runs-in-unmatched': { severity: 'warning' },
+    'runs-in-unmatched': { severity: 'warning', remedyWithoutFile: RUNS_IN_REMEDY_WITHOUT_FILE },
     'never-recovered': {
       severity: 'warning',
       remedy: 'Add the other nodes as endpoints with `proxmox-watchdog setup proxmox`.',
@@ -50,24 +54,32 @@ export const RISK_CATALOG = {
       severity: 'warning',
       remedy:
         'Run `proxmox-watchdog setup proxmox`, which detects the host or asks for it (`runsHere: true`, or `runsIn: none`). For a pod that moves, `recovery.acceptSelfCut` (ACCEPT_SELF_CUT=true) accepts the risk instead.',
+      remedyWithoutFile: RUNS_IN_REMEDY_WITHOUT_FILE,
     },
     'single-probe': { severity: 'warning', remedy: 'Add a second probe of a different type, such as `icmp`.' },
     'kernel-only': {
       severity: 'warning',
       remedy: 'Add a probe that tests a service, such as `https` (Proxmox, port 8006) or `tcp` with a banner.',
     },
-    'shared-address': { severity: 'warning', remedy: 'Give each host its own address.' },
+    'shared-address': {
+      severity: 'warning',
+      remedy: 'Give each host its own address.',
+      remedyWithoutFile: 'Give each host its own address in HOSTS.',
+    },
     'address-mistyped': { severity: 'warning' },
     'quick-to-cut': { severity: 'warning' },
     'boot-grace-short': {
       severity: 'warning',
       remedy:
         'Raise `recovery.bootGrace` above the longest boot time that you have seen, including file system checks.',
+      remedyWithoutFile:
+        'Raise BOOT_WAIT_TIME above the longest boot time that you have seen, including file system checks. The power then stays off as long, unless a configuration file sets `recovery.bootGrace` instead.',
     },
     'off-hold-short': { severity: 'warning', remedy: 'Set `recovery.offHold` to `10s` or more.' },
     'day-limit-first': {
       severity: 'info',
       remedy: 'Raise `recovery.maxCyclesPerDay`, or lower `recovery.maxCyclesPerOutage`.',
+      remedyWithoutFile: 'Lower MAX_POWER_CYCLES. Raising the daily limit needs a configuration file.',
     },
     'power-device-on-cluster': {
       severity: 'critical',
@@ -428,7 +440,10 @@ export const RISK_CATALOG = {
       severity: 'info',
       remedy: 'Set its variable TZ, such as TZ=Europe/Berlin in `.env` for Compose. TZ=UTC ends this warning too.',
     },
-    'names-alike': { severity: 'info' },
+    'names-alike': {
+      severity: 'info',
+      remedyWithoutFile: 'If they are the same, remove one from HOSTS; otherwise rename one.',
+    },
     'fping-missing': {
       severity: 'info',
       title: 'fping is not installed',
@@ -442,6 +457,7 @@ export const RISK_CATALOG = {
       impact:
         'After a reboot the watchdog would not know which outlets it turned off, and pending notifications would be lost.',
       remedy: 'Move stateDirectory to persistent storage.',
+      remedyWithoutFile: 'Set STATE_DIRECTORY to a directory on persistent storage, or mount a volume there.',
     },
     'image-unpinned': {
       severity: 'info',

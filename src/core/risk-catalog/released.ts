@@ -58,7 +58,8 @@ export function toUnprotectedJson(risk: Risk) {
   const { topic, subjects, isLimit } = risk
   const code = PROTECTION_GAP_CODES.find((released) => released === getReleasedCode(risk.code, 'status'))
   if (code === undefined || risk.isAccepted) return []
-  const explanation = topic !== 'hang' ? 'ups plan' : subjects[0] ? `what-if ${subjects[0]}` : 'config check'
+  const otherExplanation = topic === 'hang' && subjects[0] ? `what-if ${subjects[0]}` : 'config check'
+  const explanation = topic === 'shutdown' || topic === 'return' ? 'ups plan' : otherExplanation
   const sentence = describeRisk({ ...risk, command: undefined })
   return [{ code, sentence, command: formatRiskCommand(risk.command ?? explanation, risk), isLimit }]
 }

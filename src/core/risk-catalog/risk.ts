@@ -1,6 +1,7 @@
 import { compareSeverity } from '../alert-catalog/severity.ts'
 import type { Labels } from '../alert-catalog/types.ts'
 import { formatRootCommand, formatShortList } from '../format.ts'
+import { fitRemedyToVariables, type Variables } from '../variable-advice.ts'
 import { RISKS, type RiskCode, type RiskDeclaration, type RiskTopic } from './catalog.ts'
 
 /** Something that would go wrong in a failure. A check, in contrast, says what is wrong now. */
@@ -36,9 +37,17 @@ export function getRiskId({ code, cause }: Risk): string {
   return cause === undefined ? code : `${code}.${cause}`
 }
 
-/** Makes the commands of risks fit the machine on which the watchdog runs. */
-export function fitToMachine(risks: readonly Risk[], { lacksSudo }: Pick<Risk, 'lacksSudo'>): Risk[] {
-  return risks.map((risk) => (lacksSudo ? { ...risk, lacksSudo } : risk))
+/** Makes the remedies of risks fit the machine on which the watchdog runs, and the way in which it is configured. */
+export function fitToMachine(
+  risks: readonly Risk[],
+  { lacksSudo, variables }: { readonly lacksSudo?: boolean; readonly variables?: Variables },
+): Risk[] {
+  return risks.map((risk) => {
+    const fitted = lacksSudo ? { ...risk, lacksSudo } : risk
+    if (variables === undefined) return fitted
+    const remedy = variables.hasFile ? risk.remedy : (risk.remedyWithoutFile ?? risk.remedy)
+    return { ...fitted, ...fitRemedyToVariables({ remedy, command: risk.command }, variables) }
+  })
 }
 
 export function formatRiskCommand(command: string, { lacksSudo }: Risk): string {

@@ -1,3 +1,4 @@
+import type { Variables } from '../variable-advice.ts'
 import type { DeviceRef } from './features/power.ts'
 import type { WakeOnLan } from './features/starts.ts'
 import type { UpdatesPolicy } from './features/updates.ts'
@@ -52,6 +53,8 @@ export type Policy = {
   readonly offLeavesWithinMs?: number
   /** Set if the watchdog's machine has no sudo. It changes only the commands that are advised. */
   readonly lacksSudo?: boolean
+  /** Set if environment variables configure the watchdog. It changes only the advice. */
+  readonly variables?: Variables
   readonly hosts: readonly HostPolicy[]
   readonly references: readonly ReferencePolicy[]
   readonly devices: readonly DevicePolicy[]

@@ -171,6 +171,7 @@ const POLICY: Rule<Policy> = {
   ...keep('acceptSelfCut', 'heldAlertAfterMs', 'standbyWatts', 'stormCanaryAfterMs', 'deviceCheckMs'),
   guests: keep('restart', 'startMissed'),
   ...keep('wakeAfterBlackout', 'startFailedServices', 'offLeavesWithinMs', 'lacksSudo'),
+  variables: { ...keep('hasFile'), ...codes('names') },
   disabledAlerts: 'alert',
   hosts: {
     ...keep('runsHere', 'mayBeOff', 'rescueWaitMs', 'offHoldMs', 'bootGraceMs', 'onWedged'),

@@ -1,11 +1,12 @@
 import { getUnmatchedReason } from '../cluster/host-matching.ts'
 import type { GuardCode } from '../codes.ts'
-import { describeLookalikeGuests, getDependencies, RUNS_IN_REMEDY } from '../dependencies/queries.ts'
+import { adviseOnRunsIn, describeLookalikeGuests, getDependencies } from '../dependencies/queries.ts'
 import { findSelfCutObstacle } from '../guards/own-host.ts'
 import { getPresence } from '../power/presence/presence.ts'
 import { getClusterFeeds, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
+import { describeHostsSource, wordForVariables } from '../variable-advice.ts'
 
 /**
  * How the reason of a guard ends, if a host is healthy now and the guard would block its recovery.
@@ -61,7 +62,7 @@ const PERSISTENCE: Readonly<
 
   'may-run-here'(state, host) {
     const obstacle = findSelfCutObstacle(state, host)
-    if (obstacle === undefined) return lasting(RUNS_IN_REMEDY)
+    if (obstacle === undefined) return lasting(adviseOnRunsIn(state))
     return { ...lasting(obstacle.remedy), reason: `the watchdog may be running on it, and ${obstacle.reason}` }
   },
   // The owner has put the watchdog on one host, but did not mean the hosts that carry copies of its guest.
@@ -108,7 +109,8 @@ const PERSISTENCE: Readonly<
   },
   'power-device-unreachable': lastingWithOwnAlert('Check the power device and its network.'),
   'identity-mismatch': lastingWithOwnAlert('If the device was replaced, run proxmox-watchdog devices accept.'),
-  'outlet-missing': lastingWithOwnAlert('Correct its outlet in the configuration.'),
+  'outlet-missing': ({ policy }) =>
+    lastingWithOwnAlert(`Correct its outlet in ${describeHostsSource(policy.variables)}.`),
   'outlet-name-mismatch': lastingWithOwnAlert('Check the cabling, and run proxmox-watchdog outlets verify.'),
   'mapping-suspect': lastingWithOwnAlert('Check the cabling, and run proxmox-watchdog outlets verify.'),
   'evidence-missing': lastingWithOwnAlert('Repair or remove the probe that is not working.'),
@@ -120,5 +122,7 @@ export const GUARDS_BY_PRECEDENCE = Object.keys(PERSISTENCE) as readonly GuardCo
 
 export function getGuardPersistence(state: State, host: HostPolicy, code: GuardCode): GuardPersistence {
   const declared = PERSISTENCE[code]
-  return typeof declared === 'function' ? declared(state, host) : declared
+  const persistence = typeof declared === 'function' ? declared(state, host) : declared
+  if (persistence.kind !== 'lasting') return persistence
+  return { ...persistence, remedy: wordForVariables(persistence.remedy, state.policy.variables) }
 }

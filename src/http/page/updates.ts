@@ -19,6 +19,7 @@ import { summarizePatchRun } from '../../core/patching/run.ts'
 import { formatNameList } from '../../core/problems/format.ts'
 import { activeUpdateRun, findDrain } from '../../core/queries/active-update.ts'
 import type { Instant } from '../../core/time.ts'
+import { wordForVariables } from '../../core/variable-advice.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { toStableTimestamp } from '../views/row-values.ts'
 import { toPastTime } from '../views/timestamps.ts'
@@ -131,7 +132,8 @@ export function previewUpdate(daemon: Daemon, action: UpdateAction): PreviewDeta
 function previewDrain(daemon: Daemon, host: string): PreviewDetails {
   const state = daemon.state()
   const policy = state.policy.updates
-  if (policy === undefined) return refusedPreview('not-configured', DRAIN_NOT_CONFIGURED_MESSAGE)
+  if (policy === undefined)
+    return refusedPreview('not-configured', wordForVariables(DRAIN_NOT_CONFIGURED_MESSAGE, state.policy.variables))
   if (activeUpdateRun(state) !== findDrain(state, host))
     return refusedPreview('update-in-progress', 'An update, a test or the drain of another host is in progress.')
   const [hold] = listActiveHolds(state, 'drain', { host }, daemon.now())
@@ -149,7 +151,8 @@ function previewDrain(daemon: Daemon, host: string): PreviewDetails {
 function previewStart(daemon: Daemon, action: UpdateAction & { order: 'plan-update' | 'run-update' }): PreviewDetails {
   const state = daemon.state()
   const policy = state.policy.updates
-  if (policy === undefined) return refusedPreview('not-configured', UPDATES_NOT_CONFIGURED_MESSAGE)
+  if (policy === undefined)
+    return refusedPreview('not-configured', wordForVariables(UPDATES_NOT_CONFIGURED_MESSAGE, state.policy.variables))
   const { only = policy.hosts, securityOnly = policy.securityOnly } = action
   if (action.order === 'plan-update') {
     return {

@@ -3,6 +3,7 @@ import { formatRootCommand } from '../../core/format.ts'
 import { assessHosts, assessPower } from '../../core/protection/hosts.ts'
 import { assessApplications, assessGuests, assessServices } from '../../core/protection/proxmox.ts'
 import type { Risk } from '../../core/risk-catalog/risk.ts'
+import { fitRemedyToVariables } from '../../core/variable-advice.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { currentClusters, getCheckContext } from './cluster-models.ts'
 
@@ -17,14 +18,15 @@ const AREAS = {
 export function listProtectionViews(daemon: Daemon, risks: readonly Risk[]): Protection[] {
   const clusters = currentClusters(daemon).map(({ model }) => getCheckContext(model))
   const inputs = { state: daemon.state(), now: daemon.now(), clusters, risks }
+  const { variables, lacksSudo } = inputs.state.policy
   return Object.entries(AREAS).map(([area, assess]) => {
-    const { state, sentence, command } = assess(inputs)
-    return { area, state, sentence, command: command && formatCommand(daemon, command) }
+    const coverage = assess(inputs)
+    const { remedy, command } = fitRemedyToVariables({ command: coverage.command }, variables)
+    return {
+      area,
+      state: coverage.state,
+      sentence: remedy === undefined ? coverage.sentence : `${coverage.sentence} ${remedy}`,
+      command: command && formatRootCommand(`proxmox-watchdog ${command}`, lacksSudo),
+    }
   })
-}
-
-function formatCommand(daemon: Daemon, command: string): string | undefined {
-  // `setup` refuses to run if environment variables configure the watchdog.
-  if (daemon.info.configuration === 'environment' && command.startsWith('setup')) return undefined
-  return formatRootCommand(`proxmox-watchdog ${command}`, daemon.state().policy.lacksSudo)
 }

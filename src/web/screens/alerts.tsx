@@ -68,7 +68,8 @@ function ChannelsCard() {
           <>
             {channels.length === 0 ? (
               <p>
-                No notification channel is configured. Add one with <code>proxmox-watchdog setup notifications</code>.
+                No notification channel is configured. Add one to the configuration file with{' '}
+                <code>proxmox-watchdog setup notifications</code>.
               </p>
             ) : (
               <ul class="items">

@@ -307,7 +307,7 @@ function outletMismatchCondition(
     },
     summary: (_context, host) => summary(host),
     describe: (context, host) =>
-      `${findConflict(context, host)?.sentence ?? ''} ${getConflictRemedy(code, host)}`.trim(),
+      `${findConflict(context, host)?.sentence ?? ''} ${getConflictRemedy(code, host, context.state.policy)}`.trim(),
     describeResolution: (_context, host) => resolution(host),
   }
 }
