@@ -66,7 +66,7 @@ export class NodeWatchdogService {
       name: 'WatchdogNodeLeftDisarmed',
       subject: disarmKey(row),
       holds: sentence !== undefined,
-      sentence: sentence ?? '',
+      sentence: sentence ?? `The watchdog device on ${row.node} is armed again.`,
     })
   }
 }

@@ -20,7 +20,7 @@ const CLOCK_TOLERANCE_S = 60
  * The maximum length of a node's task list. The list holds the running tasks and the most recently finished ones
  * (pve-common, PVE/RESTEnvironment.pm).
  */
-const TASK_LIST_LENGTH = 25
+export const TASK_LIST_LENGTH = 25
 /** The console and backup task types, which do not change the state of a stopped guest. */
 const CONSOLE_AND_BACKUP_TASKS = new Set(['vzdump', 'vncproxy', 'spiceproxy'])
 const BULK_STOP_TASKS = new Set([

@@ -1,3 +1,4 @@
+import { TASK_LIST_LENGTH } from '../../cluster/boot-start.ts'
 import { maxSectionAgeMs } from '../../cluster/freshness.ts'
 import { listBulkStops } from '../../cluster/guest-tasks.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
@@ -16,8 +17,6 @@ import { findNodeByName, nodeResolutionMessage } from '../frame/subjects.ts'
 const FORCED_AFTER_S = 1_800
 /** This leaves the owner time to act before systemd does. */
 const MIN_PATIENCE_S = 900
-/** Proxmox lists this many tasks of a node: the running ones, and the newest of the others. */
-const TASK_LIST_LENGTH = 25
 const SHUTDOWN_TASKS: ReadonlySet<string> = new Set(['qmshutdown', 'vzshutdown'])
 /** pve-ha-lrm also waits for a hard stop that it had begun before the node's shutdown. */
 const HA_STOP_TASKS: ReadonlySet<string> = new Set([...SHUTDOWN_TASKS, 'qmstop', 'vzstop'])
