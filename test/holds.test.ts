@@ -53,12 +53,13 @@ const allBut = (code: string, ...free: ActionPurpose[]) => all(code, ...PURPOSES
 const GUESTS = ['guest-recovery', 'missed-start', 'guest-repair', 'service-repair'] as const
 const STEPS = ['update', 'update-take-out', 'load-test'] as const
 const CYCLES = ['switch-recovery', 'switch-update'] as const
-const PAUSED = all('paused', ...CYCLES, 'switch-ups', ...STEPS, 'proof-order', ...GUESTS, 'patching')
+const PAUSED = all('paused', ...CYCLES, 'switch-ups', ...STEPS, 'proof-order', ...GUESTS, 'late-start', 'patching')
 const DRY_RUN = allBut(
   'dry-run',
   'switch-operator',
   'load-test',
   'guest-order',
+  'late-start',
   'disarm',
   'arm-ha',
   'ha-enable',
@@ -67,7 +68,7 @@ const DRY_RUN = allBut(
 )
 const POWER_FAILURE = {
   ...all('ups-on-battery', ...STEPS, 'update-undo'),
-  ...all('power-failure', ...GUESTS, 'guest-order', 'patching', 'proof-order', 'load-test', 'drain'),
+  ...all('power-failure', ...GUESTS, 'guest-order', 'late-start', 'patching', 'proof-order', 'load-test', 'drain'),
 }
 const ON_BATTERY = { ...POWER_FAILURE, ...all('ups-on-battery', ...CYCLES, 'switch-ups') }
 const diskFull = () => edited((draft) => draft.updateProbeRound({ storeOk: false }))
@@ -87,6 +88,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
       'ha-enable',
       'reboot-stop',
       'guest-order',
+      'late-start',
       'patching',
       'arm-ha',
       'order',
@@ -99,7 +101,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
   [
     'the guest is paused as a host',
     () => paused('pve3'),
-    all('paused', ...STEPS, 'proof-order', ...GUESTS, 'patching'),
+    all('paused', ...STEPS, 'proof-order', ...GUESTS, 'late-start', 'patching'),
     { ...PVE2, guestHost: 'pve3' },
   ],
   [
@@ -108,7 +110,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
       const feeds = { key: 'feeds', peers: { home: { unmatched: { pve3: 'Set its node.' } } } }
       return { ...paused('pve3'), feeds: { feeds } as unknown as State['feeds'] }
     },
-    all('paused', ...STEPS, 'proof-order', ...GUESTS, 'patching'),
+    all('paused', ...STEPS, 'proof-order', ...GUESTS, 'late-start', 'patching'),
     { node: 'unknown' },
   ],
   [
@@ -119,7 +121,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
   [
     'the host is being updated',
     () => updated('pve2'),
-    { ...all('updating', 'switch-recovery', 'guest-order', 'patching'), ...all('paused', ...GUESTS) },
+    { ...all('updating', 'switch-recovery', 'guest-order', 'late-start', 'patching'), ...all('paused', ...GUESTS) },
   ],
   ['another host is being updated', () => updated('pve3'), { patching: 'updating' }],
   ['the host installs packages', installing, all('updating', 'switch-recovery', 'switch-operator')],
@@ -136,12 +138,12 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
   [
     'the power failure plan has a lease on the host',
     () => requested({ target: 'pve2', purpose: 'ups', goal: 'hands-off', blocks: ['recovery', 'update'] }),
-    all('paused', ...STEPS, 'drain', 'proof-order', ...GUESTS, 'patching'),
+    all('paused', ...STEPS, 'drain', 'proof-order', ...GUESTS, 'late-start', 'patching'),
   ],
   [
     'guests are being patched',
     healthySiteState,
-    all('guest-patching', 'guest-recovery', 'guest-repair', 'guest-order', 'update-take-out'),
+    all('guest-patching', 'guest-recovery', 'guest-repair', 'guest-order', 'late-start', 'update-take-out'),
     { ...PVE2, patching: true },
   ],
   ['mains has only just failed', () => ({ ...onBattery(healthySiteState()), powerOutages: {} }), ON_BATTERY],

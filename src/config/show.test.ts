@@ -22,6 +22,6 @@ ${POWER_STRIP_YAML}hosts:
   expect(shown).toContain('failureThreshold: 3 # default')
   expect(shown).toContain('bootGrace: 10m # default: offHold')
   expect(shown).not.toContain('hunter2')
-  // The output spells the defaults out, so it leaves no repair to be offered.
-  expect(load(shown).configuration).toEqual({ ...loaded.configuration, undecidedRepairs: [] })
+  // The output spells the defaults out, so it leaves no repair to be offered, and needs no variable.
+  expect(load(shown).configuration).toEqual({ ...loaded.configuration, undecidedRepairs: [], variables: undefined })
 })

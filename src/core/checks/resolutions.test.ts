@@ -43,9 +43,10 @@ type Case = [string, TestClusterSpec, string[], ExternalFacts?]
 describe('suppression of expected conditions', () => {
   const down = { guests: [stoppedGuest], configs: onbootConfigs }
   const booting = { specs: { pve1: { view: { own: timedReading(nodeStatus({ uptimeS: 60 })) } } } }
+  const locked = { ...down, guests: down.guests.map((row) => ({ ...row, lock: 'backup' })) }
   const quiet: Case[] = [
-    ['a backup in mode stop', { ...down, tasks: [task('vzdump', 'pve1', '100')] }, []],
-    ['a backup of several guests of the node', { ...down, tasks: [task('vzdump', 'pve1')] }, []],
+    ['a backup in mode stop', { ...locked, tasks: [task('vzdump', 'pve1', '100')] }, []],
+    ['its turn in a backup of several guests', { ...locked, tasks: [task('vzdump', 'pve1')] }, []],
     ['a migration', { ...down, tasks: [task('qmigrate', 'pve1', '100')] }, []],
     ['its own shutdown', { ...down, tasks: [task('qmshutdown', 'pve1', '100')] }, []],
     ['its start', { ...down, tasks: [task('qmstart', 'pve1', '100')] }, []],

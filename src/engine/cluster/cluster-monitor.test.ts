@@ -230,7 +230,8 @@ describe('alerts', () => {
     const { monitor, live, inbox } = setUp({ spec: stopped })
     monitor.start()
     await live(stopped, 120)
-    await live({ ...stopped, tasks: [task('vzdump', 'pve2', '100')] }, 300)
+    const guests = [guest(100, 'pve2', { status: 'stopped', lock: 'backup' })]
+    await live({ ...stopped, guests, tasks: [task('vzdump', 'pve2', '100')] }, 300)
     await live({ guests: [guest(100, 'pve2')], configs: stopped.configs ?? {} }, 60)
     expect(inbox()).toEqual([])
   })

@@ -161,6 +161,7 @@ describe('recorded responses of a healthy cluster', () => {
       memoryMaxBytes: 25_276_502_016,
       rootUsedBytes: 36_682_883_072,
       rootTotalBytes: 270_553_174_016,
+      rootAvailableBytes: 72_261_410_816,
     })
     expect(readStorage(data('nodes_pve1_storage'))).toEqual([
       {
