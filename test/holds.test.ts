@@ -138,7 +138,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
   [
     'the power failure plan has a lease on the host',
     () => requested({ target: 'pve2', purpose: 'ups', goal: 'hands-off', blocks: ['recovery', 'update'] }),
-    all('paused', ...STEPS, 'drain', 'proof-order', ...GUESTS, 'late-start', 'patching'),
+    all('paused', ...STEPS, 'drain', 'proof-order', ...GUESTS, 'patching'),
   ],
   [
     'guests are being patched',

@@ -24,7 +24,11 @@ test('every screen has a heading, fits 320 px and passes axe-core in both themes
   }
   await check(/Pool tank is degraded\. for \d.*Acknowledge Silence.*Not protected yet.*Accept risk/)
   await link(card(page, 'Status'), 'Details').tap()
-  await check(/^Pool tank is degraded for \d.*Acknowledge Silence What happened(?!.*discord)/)
+  await check(/^Pool tank is degraded for \d.*Acknowledge Silence What happened(?!.*Who was notified discord)/)
+  await showsLater(
+    card(page, 'The newest message'),
+    /Delivered by discord\. It rang because its severity is critical\./,
+  )
   await card(page, 'Details').locator('summary').tap()
   await check(/Who was notified discord (?:delivered|sent).*\d.*Timeline/)
   for (const [tab, says] of [
