@@ -100,6 +100,14 @@ function isOwnerAtConsole(
     .some(({ startS }) => startS <= failedS && (failedS - startS) * 1000 < RECENT_CONSOLE_MS)
 }
 
+/** A suppressed finding would leave its alert's facts as they are, and so hold the ring for as long as the excuse lasts. */
+function isHeldRingDue(reported: ReportedGuest, application: ApplicationStatus, context: ClusterContext): boolean {
+  const { restart, excuse } = reported
+  const alert = context.open('PveApplicationDown').find(({ subject }) => subject === toSubject(reported, application))
+  const isOverdue = context.now.wallMs - (application.down?.sinceMs ?? Infinity) >= CONSOLE_HOLD_MS
+  return alert?.facts?.isIntended === true && isOverdue && restart === undefined && excuse?.code !== 'shut-down'
+}
+
 /** Flap damping keeps an alert firing, so a later failure has no ring of its own. Returns when one began that has lasted. */
 function findLastingRelapseMs(subject: string, { down }: ApplicationStatus, context: ClusterContext): number {
   const { since } = context.open('PveApplicationDown').find((alert) => alert.subject === subject) ?? {}
@@ -154,9 +162,7 @@ function listFindings(
       const remarks = [
         relapsedMs > 0 ? ' This time it has stayed down for more than an hour.' : '',
         describeFullDisk(reported, context),
-        isIntended
-          ? ' Its console is open, so you are called only when that closes, or after half an hour.'
-          : explainNoRestart(reported),
+        isIntended ? ' Its console is open, so someone may be working on it.' : explainNoRestart(reported),
       ]
       const together = selected.filter((other) => other.down?.outageMs === down?.outageMs)
       return {
@@ -170,7 +176,9 @@ function listFindings(
           relapsedMs,
           ...(isIntended && { isIntended }),
         },
-        suppressedBy: findSuppression(reported, application) ?? describeWait(reported.guest, context),
+        suppressedBy: isHeldRingDue(reported, application, context)
+          ? undefined
+          : (findSuppression(reported, application) ?? describeWait(reported.guest, context)),
       }
     })
   })
@@ -215,7 +223,11 @@ const applicationDown: CheckAlert = {
     const { guest, reported, application } = findSubject(subject, context)
     const { state, downAfterMs } = application ?? {}
     const isFailing = state === 'down' || (state === 'failing' && downAfterMs === undefined)
-    return isGuestListFresh(context) && (guest === undefined || (reported !== undefined && !isFailing))
+    const { facts } = context.open('PveApplicationDown').find((alert) => alert.subject === subject) ?? {}
+    // The cooldown of a flapping alert must not run out while a backup or a crash hides the application's state.
+    const isExcused = state === 'unknown' && !['shut-down', 'tag', undefined].includes(reported?.excuse?.code)
+    const isInDoubt = isFailing || (isExcused && !facts?.isInBackup)
+    return isGuestListFresh(context) && (guest === undefined || (reported !== undefined && !isInDoubt))
   },
   describeResolution(subject, context) {
     const { guest, application } = findSubject(subject, context)

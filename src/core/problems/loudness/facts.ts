@@ -84,9 +84,10 @@ export function gatherOpenFacts(situation: ChannelSituation, { severity, isRemin
     unrung: listRings(situation, { channel, rings }).map(({ ground }) => ground),
     isAvailabilityAtStake: isAvailabilityAtStake(situation),
     mayBeIntended: cause.mayBeIntended === true,
-    isOwnerAtConsole: members.some(
-      ({ alert }) => alert.name === 'PveApplicationDown' && alert.status === 'firing' && alert.stake === 'protection',
-    ),
+    isOwnerAtConsole:
+      members.some(
+        ({ alert }) => alert.name === 'PveApplicationDown' && alert.status === 'firing' && alert.stake === 'protection',
+      ) && !members.some(({ alert }) => alert.name === 'PveApplicationRestart' && alert.status === 'firing'),
     // An alert that has outlasted another problem begins this one with a reminder.
     isReminder: isReminder && postedMs > 0,
     hasCriticalAlertWorsened: worsened.some(({ stake, hasExtent }) => stake !== undefined && !hasExtent),

@@ -71,7 +71,10 @@ function isDownAgain(site: ProblemContext, alert: ProblemAlert, current: readonl
 /** The probes show a failure minutes before its alert does. An application that may be off for longer does not count. */
 function isApplicationFailing(site: ProblemContext, { labels, endsMs = 0 }: ProblemAlert): boolean {
   const guest = findAlertGuest(site, labels)
-  const report = guest && findCheckContext(site, labels.cluster)?.evidence.applications?.describe(guest)
+  const { applications, guestRuns } = findCheckContext(site, labels.cluster)?.evidence ?? {}
+  // The cooldown of a flapping alert can outlast its guest.
+  if (guest?.running === false && (guestRuns?.[guest.id]?.stoppedMs ?? 0) >= endsMs) return true
+  const report = guest && applications?.describe(guest)
   return (report?.applications ?? [])
     .filter(({ id }) => id === (labels.application ?? id))
     .some(({ state, down, downAfterMs }) =>

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
 import { deepTest } from '../../../support/sampling.ts'
+import { Audience } from '../../problems/audience.ts'
 import { HOUR, MINUTE } from '../../setup.ts'
 import { CHECKED, OTHER_CHECKED, open } from './night.ts'
 
@@ -21,11 +22,11 @@ test('a VM that crashes while others are backed up is reported, and its own back
   expect(guestPosts()).toHaveLength(1)
 })
 
-async function openWithBackupShare(isAwayBefore = false) {
+async function openWithBackupShare({ isAwayBefore = false, check = {} } = {}) {
   const share = { name: 'dumps', type: 'nfs', content: 'backup', shared: true, path: '/mnt/pve/dumps' }
   const prepare = ({ cluster: { storages } }) =>
     storages.push({ ...storages[0], ...share, serverHost: isAwayBefore ? 'nowhere' : undefined })
-  const night = await open({ guests: [{ ...CHECKED, restart: true }] }, { prepare })
+  const night = await open({ guests: [{ ...CHECKED, checks: [{ port: 8096, ...check }], restart: true }] }, { prepare })
   night.act('backup-start', { forMs: 9 * HOUR })
   await night.wait(2)
   night.site.cluster.storages.at(-1).serverHost = 'nowhere'
@@ -48,9 +49,17 @@ test('an application that a dead backup storage has frozen rings after 15 minute
 })
 
 deepTest('a backup storage that was away before the backup rings for nothing', async () => {
-  const { wait, guestPosts } = await openWithBackupShare(true)
+  const { wait, guestPosts } = await openWithBackupShare({ isAwayBefore: true })
   await wait(20)
   expect(guestPosts()).toEqual([])
+})
+
+deepTest('an application that a dead backup storage has frozen may be off for its downAfter', async () => {
+  const { wait, guestPosts } = await openWithBackupShare({ check: { downAfter: '25m' } })
+  await wait(22)
+  expect(guestPosts()).toEqual([])
+  await wait(6)
+  expect(guestPosts()).toEqual([expect.stringContaining('CRITICAL')])
 })
 
 test('an application that keeps failing gets no all-clear from its third failure on, and rings if it stays down', async () => {
@@ -75,6 +84,56 @@ test('an application that keeps failing gets no all-clear from its third failure
   expect(levels().slice(5)).toEqual(['CRITICAL'])
 })
 
+async function openAfterThreeFailures() {
+  const night = await open(WATCHED, { guest: { onboot: false } })
+  for (let round = 0; round < 3; round++) {
+    night.act('application-die')
+    await night.wait(8)
+    night.act('application-revive')
+    await night.wait(7)
+  }
+  return night
+}
+
+test('an application that keeps failing gets no all-clear while it is dead in a backup', async () => {
+  const { wait, act, levels } = await openAfterThreeFailures()
+  await wait(8)
+  act('backup-start', { forMs: 40 * MINUTE })
+  await wait(1)
+  act('application-die')
+  await wait(20)
+  expect(levels().slice(4)).toEqual(['CRITICAL'])
+})
+
+deepTest('a backup does not end the alert of an application that keeps failing', async () => {
+  const { wait, act, levels } = await openAfterThreeFailures()
+  act('application-die')
+  await wait(4)
+  act('backup-start', { forMs: HOUR })
+  await wait(40)
+  expect(levels().slice(4)).toEqual(['CRITICAL'])
+})
+
+deepTest.each([10, 20])(
+  'an application that kept failing does not answer again, %i minutes after its guest was shut down',
+  async (minutes) => {
+    const { wait, act, guestPosts } = await openAfterThreeFailures()
+    await wait(25 - minutes)
+    act('guest-shutdown')
+    await wait(minutes + 10)
+    expect(guestPosts().slice(5)).toEqual([expect.stringMatching(/is stopped, so|is down again/)])
+  },
+)
+
+deepTest('a dead application whose guest the owner shuts down has not recovered', async () => {
+  const { wait, act, guestPosts } = await open(WATCHED, { guest: { onboot: false } })
+  act('application-die')
+  await wait(8)
+  act('guest-shutdown')
+  await wait(20)
+  expect(guestPosts().slice(1)).toEqual([expect.stringContaining('is stopped, so its applications are not checked')])
+})
+
 test.each([
   ['is closed', 12, 13],
   ['stays open', 540, 31],
@@ -87,6 +146,39 @@ test.each([
   expect(levels()).toEqual(['WARNING'])
   await wait(4)
   expect(levels()).toEqual(['WARNING', 'CRITICAL'])
+})
+
+async function failAtConsole(applications, openMinutes, options = {}) {
+  const night = await open(applications, options)
+  startTask(night.site, 'vncproxy', '103', openMinutes * MINUTE)
+  await night.wait(0.2)
+  night.act('application-die', { survivesRestart: true })
+  await night.wait(9)
+  return night
+}
+
+test('a backup does not hold the ring that has waited for a console beyond half an hour', async () => {
+  const { wait, act, levels } = await failAtConsole(WATCHED, 12)
+  act('backup-start', { forMs: 3 * HOUR })
+  await wait(23)
+  expect(levels()).toEqual(['WARNING', 'CRITICAL'])
+})
+
+test('the announcement of a restart sounds, although the post before it was silent for a console', async () => {
+  const audience = new Audience()
+  const { wait, requests } = await failAtConsole({ guests: [{ ...CHECKED, restart: true }] }, 15, { audience })
+  await wait(20, () => requests().length > 0)
+  const announcement = audience.on('slack', 'post').find(({ text }) => text.includes('will be restarted'))
+  expect(announcement.message.isSilent).toBe(false)
+})
+
+deepTest('a console that has been open for more than an hour holds no ring', async () => {
+  const { site, wait, act, levels } = await open(WATCHED)
+  startTask(site, 'vncproxy', '103')
+  await wait(61)
+  act('application-die')
+  await wait(8)
+  expect(levels()).toEqual(['CRITICAL'])
 })
 
 test('a console that is opened after the failure holds no ring', async () => {
