@@ -268,7 +268,7 @@ function poolResolutionMessage(recoveredText: string): CheckAlert['describeResol
   }
 }
 
-const OFFLINE_ADVICE = 'When you have finished, run zpool online or zpool replace on the node.'
+const OFFLINE_ADVICE = 'When you have finished, run zpool online on the node. For a new disk, run zpool replace.'
 const INTACT_ADVICE =
   'Check the disk and its cable, and reset the counters with zpool clear. Replace the disk if the errors return.'
 
@@ -286,7 +286,15 @@ const poolDegraded: CheckAlert = {
     listZfsPools(context)
       .filter((pool) => !isHealthy(pool))
       .map((pool) => {
-        const isIntended = hasOnlyOfflineDisks(pool, pool.node, context)
+        const open = context
+          .open('PveZfsPoolDegraded')
+          .find(({ subject, firing }) => firing && subject === pool.subject)
+        const wasIntended = open?.facts?.isIntended === true
+        const isUnread = pool.details === undefined && WORKING_POOL_STATES.includes(getPoolState(pool))
+        // A disk that has rung does not ring again when it is taken offline and pulled.
+        const isIntended = isUnread
+          ? wasIntended
+          : (open === undefined || wasIntended) && hasOnlyOfflineDisks(pool, pool.node, context)
         return {
           subject: pool.subject,
           sentence: describeDegradedPool(pool, pool.node),

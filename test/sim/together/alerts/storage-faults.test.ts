@@ -24,9 +24,9 @@ function changeReplies({ api }, change) {
   }
 }
 
-async function open(change = (_path, data) => data) {
+async function open(change = (_path, data) => data, spec = { nodes: '1' }) {
   const audience = new Audience()
-  const { site, wait } = await openSite({ nodes: '1' }, (site) => changeReplies(site, change), audience)
+  const { site, wait } = await openSite(spec, (site) => changeReplies(site, change), audience)
   const posts = () => audience.on('slack', 'post').filter(({ text }) => !/not backed up|updates to install/.test(text))
   return {
     ...{ site, wait },
@@ -68,6 +68,38 @@ test('a disk that its owner takes offline does not ring, but errors on the other
   mirror.disks[0] = { cksum: 2 }
   await wait(7)
   expect(levels().filter((level) => level === 'CRITICAL')).toHaveLength(1)
+})
+
+deepTest('a disk that has rung does not ring again when its owner takes it offline and pulls it', async () => {
+  const { mirror, wait, levels } = await openMirror()
+  for (const state of ['FAULTED', 'OFFLINE', 'UNAVAIL']) {
+    mirror.disks[1] = { state }
+    await wait(7)
+  }
+  expect(levels().filter((level) => level === 'CRITICAL')).toHaveLength(1)
+})
+
+deepTest('a disk that is offline on purpose does not ring when its pool cannot be read for a while', async () => {
+  const { mirror, wait, levels } = await openMirror()
+  mirror.disks[1] = { state: 'OFFLINE' }
+  await wait(7)
+  mirror.pool = { state: null }
+  await wait(5)
+  expect(levels()).not.toContain('CRITICAL')
+})
+
+deepTest('a further check of Ceph is posted, and does not ring although Ceph reports an error', async () => {
+  const check = { severity: 'HEALTH_ERR', summary: { message: 'is reported', count: 1 }, muted: false }
+  const checks = { OSD_SCRUB_ERRORS: check }
+  const change = (path, data) => (path.endsWith('ceph/status') ? { health: { status: 'HEALTH_ERR', checks } } : data)
+  const { wait, texts } = await open(change, { nodes: '3', storage: 'ceph 3/2' })
+  await wait(8)
+  checks.OSD_NEARFULL = check
+  await wait(8)
+  expect(texts().filter((text) => text.includes('OSD_SCRUB_ERRORS'))).toEqual([
+    expect.stringContaining('CRITICAL'),
+    expect.stringMatching(/WARNING.*OSD_NEARFULL/s),
+  ])
 })
 
 deepTest('damaged data in a pool that had repaired errors is posted, and does not ring', async () => {
