@@ -93,6 +93,11 @@ test.each<[GuestOrder, Situation, string]>([
   expect(log).toEqual([expect.stringMatching(new RegExp(`^anna asked to ${order} app3 .* on pve1`)), sent])
 })
 
+test('the backup of other guests does not refuse an order to start a guest', async () => {
+  const { orders } = siteWith({ ...STOPPED, tasks: [{ ...MIGRATION, type: 'vzdump', id: '' }] })
+  expect(await orders.run('start', APP)).toMatchObject({ ok: true })
+})
+
 test.each<[GuestOrder, string, Situation, string]>([
   ['start', 'is running', { row: { status: 'running' } }, 'wrong-state'],
   ['start', 'does not start at boot', { ...STOPPED, config: { onboot: false } }, 'wrong-state'],

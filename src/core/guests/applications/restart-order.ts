@@ -1,5 +1,6 @@
 import type { HoldTarget } from '../../actions/hold-rules.ts'
 import { listActiveHolds } from '../../actions/holds.ts'
+import { findOwnTask } from '../../cluster/guest-locks.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { CONSOLE_TASKS } from '../../cluster/tasks.ts'
 import type { Hold } from '../../codes.ts'
@@ -29,8 +30,8 @@ export function findOrderHold(state: State, target: HoldTarget, now: Instant): H
 }
 
 export function collectOrderEvidence(watched: WatchedGuest, context: RestartContext): RestartEvidence {
-  const { guest } = watched
   const { model, state, facts } = context
+  const guest = { ...watched.guest, task: findOwnTask(watched.guest, model) }
   const blocker =
     checkOwnGuest(guest, model.cluster, state) ??
     checkPrivilege(guest, facts) ??

@@ -52,6 +52,19 @@ async function openOutage(applications = WATCHED, options = {}, death = {}) {
   }
 }
 
+test('the backup of other guests does not refuse an order, but that of its own guest does', async () => {
+  const { site, act, wait, order, requests } = await openOutage()
+  site.atThisMoment(() =>
+    addTask(site.world, site.cluster, { node: 'pve1', type: 'vzdump', id: '', forMs: 60 * MINUTE }),
+  )
+  act('guest-lock', { lock: 'backup' })
+  await wait(1)
+  expect((await order()).code).toBe('locked')
+  act('guest-unlock')
+  await wait(1)
+  expect([(await order()).code, requests().length]).toEqual(['restarting', 1])
+})
+
 test('an order needs no consent, reboots once even if it is sent twice, and is not announced', async () => {
   const { wait, orderTwice, preview, readCard, levels, requests } = await openOutage(WATCHED, { guest: AS_CONTAINER })
   expect((await readCard()).restarts).toMatchObject([{ order: 'restart-guest', name: 'minecraft (103)' }])
