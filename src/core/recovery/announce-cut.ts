@@ -21,7 +21,9 @@ export function announceCut(draft: Draft, host: HostPolicy): void {
   const { rebootsUntil } = getPresence(state, host, now)
   if (liveHost?.verdict !== 'down' || liveHost.isCutAnnounced || rebootsUntil === undefined) return
   const remainingMs = elapsedMs(now, rebootsUntil)
-  const isPastBoot = bootGraceMs - remainingMs > (findMeasuredBootMs(state, name) ?? 0)
+  // The boot grace includes the shutdown, and the measured boot does not.
+  const silentMs = liveHost.lastLifeAt === undefined ? bootGraceMs - remainingMs : elapsedMs(liveHost.lastLifeAt, now)
+  const isPastBoot = silentMs > (findMeasuredBootMs(state, name) ?? 0)
   if (remainingMs > NOTICE_MS || remainingMs < MIN_NOTICE_MS || !isPastBoot) return
   draft.put('liveHosts', name, { ...liveHost, isCutAnnounced: true })
   const delay = formatDurationText(Math.round(remainingMs / MINUTE_MS) * MINUTE_MS)

@@ -100,7 +100,7 @@ test('a node that becomes wedged after a slow reboot has ended rings at once', a
   expect(night.sounds()).toEqual([expect.stringContaining('CRITICAL pve1 is wedged')])
 })
 
-async function rebootIntoInstaller(sections = {}, prepareMore = (_site) => {}) {
+async function openForInstaller(sections = {}) {
   const audience = new Audience()
   const prepare = (site) => {
     const { configure } = site.surroundings
@@ -109,14 +109,18 @@ async function rebootIntoInstaller(sections = {}, prepareMore = (_site) => {}) {
       const configuration = configure(home)
       return { ...configuration, ...sections, alerts: { ...configuration.alerts, ...sections.alerts } }
     }
-    prepareMore(site)
   }
   const night = await openSite({ nodes: '1' }, prepare, audience)
-  night.site.act({ kind: 'set-boot-time', host: 'pve1', bootMs: 180 * MINUTE })
-  night.site.act({ kind: 'reboot', host: 'pve1' })
   const announcements = () =>
     audience.on('slack', 'post').filter(({ text }) => text.includes('will be power-cycled in'))
   return { ...night, announcements }
+}
+
+async function rebootIntoInstaller(sections) {
+  const night = await openForInstaller(sections)
+  night.site.act({ kind: 'set-boot-time', host: 'pve1', bootMs: 180 * MINUTE })
+  night.site.act({ kind: 'reboot', host: 'pve1' })
+  return night
 }
 
 test('the cut of a node that stays silent after a reboot is announced in time, with a sound and the way to hold it', async () => {
@@ -135,6 +139,17 @@ deepTest.each([
   const { wait, cuts, announcements } = await rebootIntoInstaller(sections)
   await wait(14)
   expect([announcements(), cuts().length]).toEqual([[], cutCount])
+})
+
+deepTest('no cut is announced for a node that is still within its measured boot', async () => {
+  const { site, wait, announcements } = await openForInstaller()
+  Object.assign(site.cluster.nodes[0].host, { bootMs: 8.5 * MINUTE, kernelBootMs: 7.8 * MINUTE })
+  // Only the first boot has not been measured yet.
+  for (let round = 0; round < 2; round++) {
+    site.act({ kind: 'reboot', host: 'pve1' })
+    await wait(20)
+    expect(announcements()).toHaveLength(1)
+  }
 })
 
 test('the cut does not wait for its announcement, which is dropped if it could not leave in time', async () => {
