@@ -15,9 +15,9 @@ const SLEEP_MS = DAY_MS
 
 /** Returns the alerts that a channel may hear of. An absence that is still brief causes no post, but may appear in one. */
 export function withoutBriefAbsences(context: NotificationContext): readonly ProblemMember[] {
-  const { members, nowMs } = context
+  const { members } = context
   const untold = listUntoldAbsences(context)
-  const lasting = untold.filter((member) => hasLasted(member, nowMs))
+  const lasting = untold.filter((member) => hasLasted(member, context))
   // Things that left together are reported together.
   const brief = untold.filter(({ alert }) =>
     lasting.every((other) => Math.abs(other.alert.startsMs - alert.startsMs) >= SAME_OUTAGE_MS),
@@ -28,8 +28,7 @@ export function withoutBriefAbsences(context: NotificationContext): readonly Pro
 /** No alert changes when an absence has lasted long enough, so it needs no event for its post. */
 export function isAbsenceDue(context: NotificationContext): boolean {
   return listUntoldAbsences(context).some(
-    (member) =>
-      (member.role === 'cause' || member.role === 'worse') && isOngoing(member) && hasLasted(member, context.nowMs),
+    (member) => (member.role === 'cause' || member.role === 'worse') && isOngoing(member) && hasLasted(member, context),
   )
 }
 
@@ -44,8 +43,13 @@ function listUntoldAbsences({ record, members, channelRecord }: NotificationCont
   })
 }
 
-function hasLasted(member: ProblemMember, nowMs: number): boolean {
-  return measureAbsenceMs(member, nowMs) >= (member.alert.maySleep ? SLEEP_MS : BRIEF_ABSENCE_MS)
+/** The nodes notice one by one that a NAS has fallen asleep, so the first of them have alerts of their own. */
+function hasLasted(member: ProblemMember, { members, nowMs }: NotificationContext): boolean {
+  const { labels, endsMs = nowMs } = member.alert
+  const sleeper = members.findLast(({ alert }) => alert.maySleep && alert.labels.storage === labels.storage)
+  if (sleeper === undefined) return measureAbsenceMs(member, nowMs) >= BRIEF_ABSENCE_MS
+  const sinceWakingMs = endsMs - (sleeper.alert.endsMs ?? nowMs)
+  return measureAbsenceMs(sleeper, nowMs) >= SLEEP_MS || sinceWakingMs >= BRIEF_ABSENCE_MS
 }
 
 /** An alert that keeps firing only in case the absence returns counts as brief, until its end shows the true length. */

@@ -409,7 +409,7 @@ test.each([
   state = healthySiteState()
   await bench.submitAlerts(...['pve1', 'pve2', 'pve3'].map(pending).map(resolved))
   await bench.advance(MINUTE)
-  expect(posts(bench, 'mail').slice(postCount)).toEqual(['No more updates are pending'])
+  expect(posts(bench, 'mail').slice(postCount)).toEqual(['No more updates are pending for pve2, pve1 and pve3'])
 })
 
 test('an error that is quoted under another title says what it is about', async () => {
