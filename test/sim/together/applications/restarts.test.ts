@@ -110,7 +110,8 @@ test.each([
   ['no-recover', ({ act }) => act('guest-tags', { tags: ['no-recover'] })],
   ['others need it', ({ act }) => act('guest-tags', { tags: ['provides-storage.media'] })],
   ['could not be confirmed', ({ act }) => act('guest-addresses', { addresses: [] })],
-  ['vncproxy task', openConsole],
+  // A console that was open before the failure would hold the ring too.
+  ['vncproxy task', (night) => night.site.time.after(3 * MINUTE, () => openConsole(night))],
   [
     'paused',
     ({ site }) => site.ask('pause', (daemon) => daemon.order({ order: 'pause', target: '*', by: 'anna', reason: '' })),
