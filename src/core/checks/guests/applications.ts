@@ -26,6 +26,9 @@ const listDown = ({ applications }: ReportedGuest) => applications.filter(({ sta
 
 const toSubject = ({ guest }: ReportedGuest, { id }: ApplicationStatus) => `${guest.vmid}/${id}`
 
+const findDownAlert = (context: ClusterContext, subject: string) =>
+  context.open('PveApplicationDown').find((alert) => alert.subject === subject)
+
 /** An application that was only found may have been removed. It rings only if restarts have not helped. */
 export function isWorthRinging({ restart, restartHold }: ApplicationReport, { origin }: ApplicationStatus): boolean {
   return origin !== 'found' || restart?.stage === 'failed' || restartHold?.code === 'daily-budget'
@@ -103,14 +106,14 @@ function isOwnerAtConsole(
 /** A suppressed finding would leave its alert's facts as they are, and so hold the ring for as long as the excuse lasts. */
 function isHeldRingDue(reported: ReportedGuest, application: ApplicationStatus, context: ClusterContext): boolean {
   const { restart, excuse } = reported
-  const alert = context.open('PveApplicationDown').find(({ subject }) => subject === toSubject(reported, application))
+  const alert = findDownAlert(context, toSubject(reported, application))
   const isOverdue = context.now.wallMs - (application.down?.sinceMs ?? Infinity) >= CONSOLE_HOLD_MS
   return alert?.facts?.isIntended === true && isOverdue && restart === undefined && excuse?.code !== 'shut-down'
 }
 
 /** Flap damping keeps an alert firing, so a later failure has no ring of its own. Returns when one began that has lasted. */
 function findLastingRelapseMs(subject: string, { down }: ApplicationStatus, context: ClusterContext): number {
-  const { since } = context.open('PveApplicationDown').find((alert) => alert.subject === subject) ?? {}
+  const { since } = findDownAlert(context, subject) ?? {}
   const isRelapse = down !== undefined && since !== undefined && down.sinceMs > since.wallMs
   return isRelapse && context.now.wallMs - down.sinceMs >= HOUR ? down.sinceMs : 0
 }
@@ -223,7 +226,7 @@ const applicationDown: CheckAlert = {
     const { guest, reported, application } = findSubject(subject, context)
     const { state, downAfterMs } = application ?? {}
     const isFailing = state === 'down' || (state === 'failing' && downAfterMs === undefined)
-    const { facts } = context.open('PveApplicationDown').find((alert) => alert.subject === subject) ?? {}
+    const { facts } = findDownAlert(context, subject) ?? {}
     // The cooldown of a flapping alert must not run out while a backup or a crash hides the application's state.
     const isExcused = state === 'unknown' && !['shut-down', 'tag', undefined].includes(reported?.excuse?.code)
     const isInDoubt = isFailing || (isExcused && !facts?.isInBackup)
@@ -234,9 +237,7 @@ const applicationDown: CheckAlert = {
     if (guest === undefined) return `Guest ${subject.split('/')[0]} was removed.`
     if (application === undefined) return describeRetirement(guest)
     // During a backup, the state stays unknown, and only an answer ends the finding.
-    const wasInBackup = context
-      .open('PveApplicationDown')
-      .some((alert) => alert.subject === subject && alert.facts?.isInBackup)
+    const wasInBackup = findDownAlert(context, subject)?.facts?.isInBackup
     const hasAnswered =
       application.state === 'up' ||
       (wasInBackup && application.state === 'unknown' && guest.running && !isSilenced(guest))
