@@ -335,7 +335,7 @@ export type NodeStatusReading = {
   readonly memoryMaxBytes: number
   readonly rootUsedBytes: number
   readonly rootTotalBytes: number
-  /** What is left for users other than root. */
+  /** The space that is left for users other than root. */
   readonly rootAvailableBytes?: number
   /**
    * The time on the node's clock, in seconds. `clockOursS` is the time on the watchdog's clock midway through the

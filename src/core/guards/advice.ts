@@ -3,7 +3,7 @@ export const ADVISED_ORDER_KINDS = ['turn-on', 'power-cycle', 'clear-lockout', '
 /** `target` is a host. For `resume`, it is `*` if the whole site is paused. */
 export type AdvisedOrder = { readonly kind: (typeof ADVISED_ORDER_KINDS)[number]; readonly target: string }
 
-/** What a person can do about a host. With an order, `text` stops where a face names its command or its button. */
+/** Advice says what a person can do about a host. With an order, `text` stops where a face names its command or its button. */
 export type Advice = { readonly text: string; readonly order?: AdvisedOrder }
 
 const COMMANDS: Readonly<Record<AdvisedOrder['kind'], string>> = {
