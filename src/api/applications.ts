@@ -27,6 +27,10 @@ const applicationSchema = z.object({
     .enum(APPLICATION_STATES)
     .describe('`failing` has not lasted long enough to be `down`, and `learning` has not answered for an hour yet'),
   isEssential: z.boolean().describe('whether its failure alone justifies a restart of the guest'),
+  isUnanswered: z
+    .literal(true)
+    .optional()
+    .describe('set if it only warns, its owner has not chosen either way, and it can be confirmed now'),
   detail: z.string().optional().describe('the result of the last probe, or why there was none'),
   downSince: isoTimestampSchema.optional(),
   watchesOnly: z
@@ -62,6 +66,7 @@ const guestApplicationsSchema = z.object({
   restart: z.object({
     isAllowed: z.boolean(),
     isConfigured: z.boolean().describe('whether the configuration sets `isAllowed`'),
+    canBeAllowed: z.literal(true).optional().describe('set if restarts are not allowed yet, and would be possible'),
     hold: reasonSchema.optional().describe('why the guest would not be restarted'),
     stage: z.enum(RESTART_STAGES).optional().describe('how far the restart of the current outage is'),
     since: isoTimestampSchema.optional().describe('when that stage began'),
@@ -69,6 +74,10 @@ const guestApplicationsSchema = z.object({
   }),
 })
 export type GuestApplicationsView = z.infer<typeof guestApplicationsSchema>
+
+const firstScanSchema = z
+  .object({ scannedGuests: z.int(), totalGuests: z.int().describe('0 until Proxmox has been read') })
+  .describe('present until the first scan has ended, whose applications are watched at once')
 
 export const applicationCountsSchema = z.object({
   watched: z.int(),
@@ -121,6 +130,13 @@ export const restartConsentRequest = guestOrderRequest
   .pick({ by: true })
   .extend({ guests: z.array(guestOrderRequest.omit({ by: true })) })
 
+const confirmationRequest = guestOrderRequest.pick({ by: true }).extend({
+  answers: z
+    .array(guestOrderRequest.omit({ by: true }).extend({ id: applicationIdSchema, rings: z.boolean() }))
+    .optional()
+    .describe('answers for exactly these found applications instead; if one is refused, nothing changes'),
+})
+
 export const APPLICATION_ROUTES = {
   applications: {
     method: 'GET',
@@ -128,7 +144,7 @@ export const APPLICATION_ROUTES = {
     on: 'both',
     description:
       'Lists the applications of each guest, or why it is not watched. Clusters in which applications are neither discovered nor added are left out.',
-    response: z.object({ guests: z.array(guestApplicationsSchema) }),
+    response: z.object({ guests: z.array(guestApplicationsSchema), firstScan: firstScanSchema.optional() }),
   },
   chooseApplication: {
     method: 'POST',
@@ -144,8 +160,8 @@ export const APPLICATION_ROUTES = {
     method: 'POST',
     path: '/api/v1/applications/confirm-all',
     on: 'socket',
-    description: 'Confirms all applications that were found, are watched and answer.',
-    body: guestOrderRequest.pick({ by: true }),
+    description: 'Confirms all applications that have `isUnanswered`. It never changes how one is probed.',
+    body: confirmationRequest,
     response: orderResponse,
     refusalStatus: 409,
   },

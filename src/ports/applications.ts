@@ -1,5 +1,5 @@
 import type { Hold } from '../core/codes.ts'
-import type { ApplicationChoice, ChoiceFailure } from '../core/guests/applications/choices.ts'
+import type { ApplicationChoice, ChoiceFailure, RingAnswer } from '../core/guests/applications/choices.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { GuestOrderRequest } from './guest-orders.ts'
 import type { OrderResponse } from './updates.ts'
@@ -16,6 +16,7 @@ export type RestartPreview = { readonly hold?: Hold; readonly warnings: readonly
 export interface ApplicationChoices {
   choose(request: GuestOrderRequest & { readonly by: string }, choice: ApplicationChoice): ChoiceOutcome
   confirmAll(by: string): ChoiceOutcome
+  answer(answers: readonly (GuestOrderRequest & RingAnswer)[], by: string): ChoiceOutcome
   allowRestarts(guests: readonly GuestOrderRequest[], by: string): ChoiceOutcome
   previewRestart(request: GuestOrderRequest): Promise<RestartPreview>
   /** Resolves once Proxmox has accepted the reboot. The restart is then followed like an automatic one. */

@@ -17,7 +17,7 @@ import { https } from '../../drivers/probes/https.ts'
 import { icmp } from '../../drivers/probes/icmp.ts'
 import { tcp } from '../../drivers/probes/tcp.ts'
 import { ApplicationProbes } from '../../engine/guests/applications/probes.ts'
-import { allowRestarts, confirmAllApplications } from '../../engine/guests/applications/tracker.ts'
+import { allowRestarts, answerApplications } from '../../engine/guests/applications/tracker.ts'
 import { GuestCommands } from '../../engine/guests/commands.ts'
 import type { ApplicationDeps } from '../../engine/guests/deps.ts'
 import { GuestMonitor } from '../../engine/guests/monitor.ts'
@@ -67,12 +67,22 @@ export class GuestService {
       this.getMonitor(cluster)?.applications.choose(guest, choice, by) ??
       failure('not-found', `There is no cluster named ${cluster}.`),
     confirmAll: (by) => {
-      const trackers = this.#monitors().map(({ applications }) => applications)
-      return confirmAllApplications(trackers, { ...this.#deps, journal: this.#deps }, by)
+      const targets = this.#monitors().flatMap(({ applications }) => applications.planConfirmations())
+      return answerApplications(targets, { ...this.#deps, journal: this.#deps }, by)
+    },
+    answer: (requests, by) => {
+      const targets = []
+      for (const request of listDistinctGuests(requests)) {
+        const found = this.#findGuest(request)
+        if (!found.ok) return found
+        const answers = requests.filter(({ cluster, guest }) => cluster === request.cluster && guest === request.guest)
+        targets.push({ tracker: found.monitor.applications, guest: found.guest, answers })
+      }
+      return answerApplications(targets, { ...this.#deps, journal: this.#deps }, by)
     },
     allowRestarts: (requests, by) => {
       const targets = []
-      for (const request of new Map(requests.map((each) => [`${each.cluster}/${each.guest}`, each])).values()) {
+      for (const request of listDistinctGuests(requests)) {
         const found = this.#findGuest(request)
         if (!found.ok) return found
         targets.push({ tracker: found.monitor.applications, guest: found.guest })
@@ -224,4 +234,8 @@ export class GuestService {
     }
     this.#runningMonitors.set(watch, { monitor, stop })
   }
+}
+
+function listDistinctGuests(requests: readonly GuestOrderRequest[]): GuestOrderRequest[] {
+  return [...new Map(requests.map((each) => [`${each.cluster}/${each.guest}`, each])).values()]
 }

@@ -28,7 +28,8 @@ export function addApplicationChoiceRoutes(app: Hono, daemon: Daemon): void {
   app.post(confirmApplications.path, async (context) => {
     const body = await parseJsonBody(context, confirmApplications.body)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
-    return respond(context, (choices) => choices.confirmAll(body.value.by))
+    const { answers, by } = body.value
+    return respond(context, (choices) => (answers === undefined ? choices.confirmAll(by) : choices.answer(answers, by)))
   })
   app.post(allowRestarts.path, async (context) => {
     const body = await parseJsonBody(context, allowRestarts.body)

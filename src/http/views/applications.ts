@@ -1,14 +1,15 @@
 import type { ApplicationView, GuestApplicationsView } from '../../api/applications.ts'
 import {
   type ApplicationCounts,
+  buildGuestReports,
   countApplications,
   describeLastProbe,
   type GuestReport,
-  listGuestReports,
 } from '../../core/checks/guests/application-results.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Hold } from '../../core/codes.ts'
 import { formatGuestName } from '../../core/format.ts'
+import { isConsentOffered, listConfirmableIds } from '../../core/guests/applications/choices.ts'
 import { sumByDay } from '../../core/guests/applications/periods.ts'
 import type { ApplicationStatus } from '../../core/state/features/applications.ts'
 import type { Instant } from '../../core/time.ts'
@@ -17,9 +18,10 @@ import { computeAvailability } from './availability.ts'
 import { currentClusters, getCheckContext } from './cluster-models.ts'
 import { mapDefined, toIsoTimestamp } from './timestamps.ts'
 
+/** The views do not use the cached reports, because they have to show a choice or the end of the first scan at once. */
 export function listApplicationViews(daemon: Daemon): GuestApplicationsView[] {
   return currentClusters(daemon).flatMap(({ model }) =>
-    listGuestReports(getCheckContext(model)).map((report) => toGuestView(model, report)),
+    buildGuestReports(getCheckContext(model)).map((report) => toGuestView(model, report)),
   )
 }
 
@@ -37,6 +39,7 @@ const toReason = ({ code, sentence }: Hold) => ({ code, sentence })
 
 export function toGuestView({ cluster, at }: ClusterModel, report: GuestReport): GuestApplicationsView {
   const { guest, address, isAddressConfirmed, restart } = report
+  const unansweredIds = listConfirmableIds(report)
   return {
     cluster,
     guest: guest.id,
@@ -44,11 +47,15 @@ export function toGuestView({ cluster, at }: ClusterModel, report: GuestReport):
     address,
     isAddressConfirmed,
     notWatched: mapDefined(report.notWatched, toReason),
-    applications: report.applications.map((application) => toApplicationView(application, at)),
+    applications: report.applications.map((application) => ({
+      ...toApplicationView(application, at),
+      isUnanswered: unansweredIds.includes(application.id) || undefined,
+    })),
     downAfterMs: report.downAfterMs,
     restart: {
       isAllowed: report.mayRestart,
       isConfigured: report.isRestartConfigured,
+      canBeAllowed: isConsentOffered(report) || undefined,
       hold: mapDefined(report.restartHold, toReason),
       stage: restart?.stage,
       since: mapDefined(restart?.at.wallMs, toIsoTimestamp),

@@ -12,12 +12,12 @@ export type ApplicationCounts = Readonly<Record<'watched' | 'down' | 'unknown' |
   readonly redirectOrLoginOnly?: number
 }
 
-export const listGuestReports = memoizeByIdentity(
-  ({ model, evidence: { applications } }: ClusterContext): readonly GuestReport[] => {
-    if (applications?.isInUse() !== true) return []
-    return model.guests.filter(({ template }) => !template).map((guest) => ({ ...applications.describe(guest), guest }))
-  },
-)
+export function buildGuestReports({ model, evidence: { applications } }: ClusterContext): readonly GuestReport[] {
+  if (applications?.isInUse() !== true) return []
+  return model.guests.filter(({ template }) => !template).map((guest) => ({ ...applications.describe(guest), guest }))
+}
+
+export const listGuestReports = memoizeByIdentity(buildGuestReports)
 
 export const isWatched = ({ state }: ApplicationStatus) => state !== 'ignored' && state !== 'learning'
 

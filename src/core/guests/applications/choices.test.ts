@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { addPort, choose, GUEST, JELLYFIN } from '../../../../test/support/core/guest-applications.ts'
 import { APPLICATION_ORIGINS, APPLICATION_STATES } from '../../state/features/applications.ts'
-import { applyChoice, confirmApplications, followIdentity, isConsentOffered, listConfirmableIds } from './choices.ts'
+import { applyAnswers, applyChoice, followIdentity, isConsentOffered, listConfirmableIds } from './choices.ts'
 import { listUndiscovered, listWatched } from './health.ts'
 
 const { id } = JELLYFIN
@@ -117,13 +117,15 @@ test('the removal of a node, or of the same ID in another cluster, leaves the ch
 })
 
 test('"Confirm all" leaves the other applications of a guest as they are', () => {
-  const { applications } = confirmApplications(choose(GUEST, addPort(81)), [id])
+  const { applications } = applyAnswers(choose(GUEST, addPort(81)), [{ id, rings: true }]).record
   expect(applications.map(({ origin }) => origin)).toEqual(['confirmed', 'added'])
 })
 
 test('restarts are not offered for a guest that would never be restarted, or that has nothing watched', () => {
   const report = { applications: [{ state: 'up' }] }
-  const offers = ['dry-run', 'needed', 'tag'].map((code) => isConsentOffered({ ...report, restartHold: { code } }))
-  expect(offers).toEqual([true, false, false])
+  const offers = ['dry-run', 'needed', 'tag', 'privilege'].map((code) =>
+    isConsentOffered({ ...report, restartHold: { code } }),
+  )
+  expect(offers).toEqual([true, false, false, false])
   expect(isConsentOffered({ applications: [{ state: 'ignored' }, { state: 'learning' }] })).toBe(false)
 })

@@ -11,6 +11,7 @@ import {
 import type { ServiceChange, State } from '../../state/types.ts'
 import { listApplications, listLearning } from './health.ts'
 import { COMMON_APPLICATIONS, explainForbiddenPort, formatApplication, getApplicationId } from './ports.ts'
+import { avoidsLogin } from './protocols.ts'
 
 // This file applies the choices that an operator makes on a guest's screen.
 
@@ -32,12 +33,17 @@ export type ApplicationChoice =
   | { readonly do: 'set-down-after'; readonly id: string; readonly downAfterMs?: number }
   | { readonly do: 'allow-restart'; readonly isAllowed: boolean }
 
+/** The owner's answer to whether the failure of an application should ring. */
+export type RingAnswer = { readonly id: string; readonly rings: boolean }
+
 export type ChoiceFailure = 'not-found' | 'configured' | 'forbidden-port' | 'too-many' | 'not-applicable'
 
 /** `clause` completes a sentence that begins with the operator's name and ends with the guest's. */
 type ChoiceResult = Result<{ record: ApplicationRecord; clause: string }, CodedFailure<ChoiceFailure>>
 
 const CONFIGURED = failure('configured', 'This is set under `applications` in the configuration. Change it there.')
+/** Marking an application as essential confirms it, so that mark ends with the confirmation. */
+const ONLY_WARNS = { origin: 'found', isEssential: false, isRingDeclined: true } as const
 
 export function applyChoice(guest: GuestApplications, choice: ApplicationChoice): ChoiceResult {
   if (choice.do === 'add') return addApplication(guest, choice)
@@ -48,10 +54,11 @@ export function applyChoice(guest: GuestApplications, choice: ApplicationChoice)
   }
   const application = [...listApplications(guest), ...listLearning(guest)].find(({ id }) => id === choice.id)
   if (application === undefined) return failure('not-found', 'The guest has no such application.')
-  const origin = application.origin === 'found' ? 'confirmed' : application.origin
+  const confirmed: Application =
+    application.origin === 'found' ? { ...application, origin: 'confirmed', avoidsLogin: undefined } : application
   switch (choice.do) {
     case 'confirm':
-      return store(guest, { ...application, origin, isIgnored: false }, 'confirmed')
+      return store(guest, { ...confirmed, isIgnored: false }, 'confirmed')
     case 'unconfirm':
       return undoConfirmation(guest, application)
     case 'rename':
@@ -66,7 +73,7 @@ export function applyChoice(guest: GuestApplications, choice: ApplicationChoice)
       const { isEssential } = choice
       return store(
         guest,
-        { ...application, origin, isEssential },
+        { ...confirmed, isEssential },
         isEssential ? 'set the mark "essential" on' : 'removed the mark "essential" from',
       )
     }
@@ -86,11 +93,10 @@ function addApplication(guest: GuestApplications, choice: Extract<ApplicationCho
   return store(guest, { id: getApplicationId(choice), protocol, port, path, name, origin: 'added' }, 'added')
 }
 
-/** Marking an application as essential confirms it, so that mark ends too. */
 function undoConfirmation(guest: GuestApplications, application: Application): ChoiceResult {
   if (application.origin === 'configured') return CONFIGURED
   if (application.origin !== 'confirmed') return failure('not-applicable', 'This application has not been confirmed.')
-  const result = store(guest, { ...application, origin: 'found', isEssential: false }, 'undid the confirmation of')
+  const result = store(guest, { ...application, ...ONLY_WARNS, avoidsLogin: undefined }, 'undid the confirmation of')
   if (result.ok && !isListed({ ...guest, record: result.record }, application))
     return failure(
       'not-applicable',
@@ -126,17 +132,31 @@ function deleteApplication({ record, now }: GuestApplications, application: Appl
 const isListed = (guest: GuestApplications, { id }: Application) =>
   listApplications(guest).some((each) => each.id === id)
 
-/** Lists what "Confirm all" covers: the applications that were found, are watched and answer. */
+/** Lists what "Confirm all" covers: the found applications that respond, unless their owner wants only a warning. */
 export function listConfirmableIds({ applications, notWatched }: ApplicationReport): string[] {
   if (notWatched !== undefined) return []
-  return applications.filter(({ origin, state }) => origin === 'found' && state === 'up').map(({ id }) => id)
+  return applications
+    .filter(({ origin, state, isRingDeclined }) => origin === 'found' && state === 'up' && !isRingDeclined)
+    .map(({ id }) => id)
 }
 
-export function confirmApplications({ record, now }: GuestApplications, ids: readonly string[]): ApplicationRecord {
-  const applications = record.applications.map(
-    (each): Application => (ids.includes(each.id) ? { ...each, origin: 'confirmed' } : each),
-  )
-  return { ...record, applications, chosenMs: now.wallMs }
+/** Applies answers that were given in bulk. They change no probe, because some applications lock a client out. */
+export function applyAnswers(
+  guest: GuestApplications,
+  answers: readonly RingAnswer[],
+): Result<{ record: ApplicationRecord }, CodedFailure<ChoiceFailure>> {
+  let { record } = guest
+  for (const { id, rings } of answers) {
+    const application = listApplications(guest).find((each) => each.id === id)
+    if (application?.origin !== 'found' && application?.origin !== 'confirmed')
+      return failure('not-found', `The watchdog has found no application ${id} in it. List the applications again.`)
+    const choice = rings ? ({ origin: 'confirmed' } as const) : ONLY_WARNS
+    const answered = { ...application, ...choice, avoidsLogin: avoidsLogin(application) }
+    const applications = record.applications.map((each) => (each.id === id ? answered : each))
+    const stalls = record.stalls?.filter((each) => rings || each.id !== id)
+    record = { ...record, applications, stalls, chosenMs: guest.now.wallMs }
+  }
+  return { ok: true, record }
 }
 
 function store({ policy, record, now }: GuestApplications, application: Application, verb: string): ChoiceResult {
@@ -176,13 +196,15 @@ export function followIdentity(
   return [removal, { collection, key: newKey, value }]
 }
 
-/** A guest that the site needs or that is tagged no-recover would not be restarted, even if that were allowed. */
+/** These holds keep a guest from being restarted, even if that were allowed. */
+const LASTING_HOLDS = ['needed', 'tag', 'privilege']
+
 export function isConsentOffered({
   mayRestart,
   isRestartConfigured,
   restartHold,
   applications,
 }: ApplicationReport): boolean {
-  if (mayRestart || isRestartConfigured || restartHold?.code === 'needed' || restartHold?.code === 'tag') return false
+  if (mayRestart || isRestartConfigured || LASTING_HOLDS.includes(restartHold?.code ?? '')) return false
   return applications.some(({ state }) => state !== 'ignored' && state !== 'learning')
 }

@@ -17,10 +17,12 @@ const TRANSMISSION_PORT = 9091
 const LOGIN_STATUSES = new Set([401, 403, 407])
 
 /** A 401 may count as a failed login. After 100 of them, Transmission 3 refuses its owner too (rpc-server.c). */
-export function chooseProtocol({ logins }: ApplicationRecord, { id, origin, protocol }: Application) {
-  const login = logins?.[id]
-  return login === 'counted' || (login === 'asked' && origin === 'found') ? 'tcp' : protocol
+export function chooseProtocol({ logins }: ApplicationRecord, application: Application) {
+  const login = logins?.[application.id]
+  return login === 'counted' || (login === 'asked' && avoidsLogin(application)) ? 'tcp' : application.protocol
 }
+
+export const avoidsLogin = (application: Application) => application.avoidsLogin ?? application.origin === 'found'
 
 /** Records that an application has replied with 401. */
 export function recordLogin(

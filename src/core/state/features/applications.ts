@@ -40,6 +40,10 @@ export type Application = ApplicationEndpoint & {
   readonly isEssential?: boolean
   /** Set if the owner has stopped watching it. It is kept, so that it is not found again. */
   readonly isIgnored?: boolean
+  /** Set if the owner has chosen that it only warns. It matters only while the origin is `found`. */
+  readonly isRingDeclined?: boolean
+  /** Whether a 401 limits its probe to the port. A choice in bulk stores this, and otherwise the origin decides. */
+  readonly avoidsLogin?: boolean
   /** How long the owner allows it to be off. */
   readonly downAfterMs?: number
 }

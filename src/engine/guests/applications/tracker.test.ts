@@ -6,7 +6,7 @@ import { recordReplies, updateRecord } from '../../../core/guests/applications/h
 import { sumByDay } from '../../../core/guests/applications/periods.ts'
 import { addMs, DAY_MS, HOUR_MS, MINUTE_MS } from '../../../core/time.ts'
 import { computeAvailability } from '../../../http/views/availability.ts'
-import { ApplicationTracker, confirmAllApplications } from './tracker.ts'
+import { ApplicationTracker, answerApplications } from './tracker.ts'
 
 const ROUND_MS = 4 * MINUTE_MS
 
@@ -162,9 +162,9 @@ test.each([
   ['on a standby', { getRefusalReason: () => 'standby' }, true, 'not-leader'],
   ['while an earlier change cannot be saved', undefined, false, 'store-unavailable'],
 ])('"Confirm all" is refused %s', (_, gate, isSaved, code) => {
-  const tracker = { save: () => isSaved, planConfirmations: () => [{ count: 1 }] }
+  const tracker = { save: () => isSaved, get: () => ({}), toChange() {} }
   const deps = { gate, journal: { write: () => true }, dispatch() {} }
-  expect(confirmAllApplications([tracker], deps, 'anna')).toMatchObject({ code })
+  expect(answerApplications([{ tracker, guest: {}, answers: [] }], deps, 'anna')).toMatchObject({ code })
 })
 
 test('the outage of an application begins when its VM stalled, and not when that was reported', () => {

@@ -3,9 +3,10 @@ import type { ClusterModel, GuestModel } from '../../../core/cluster/model-types
 import { formatCount, formatGuestName, formatShortList } from '../../../core/format.ts'
 import {
   type ApplicationChoice,
+  applyAnswers,
   applyChoice,
-  confirmApplications,
   listConfirmableIds,
+  type RingAnswer,
 } from '../../../core/guests/applications/choices.ts'
 import { measureUptimeMs, type Surroundings } from '../../../core/guests/applications/excuses.ts'
 import { listWatched } from '../../../core/guests/applications/health.ts'
@@ -226,12 +227,11 @@ export class ApplicationTracker implements ApplicationFacts {
     return { ok: true, sentence }
   }
 
-  /** Returns the changes that "Confirm all" makes in this cluster, each with the number of its applications. */
-  planConfirmations(): { readonly change: ServiceChange; readonly count: number }[] {
+  /** Returns the answers that "Confirm all" gives in this cluster. */
+  planConfirmations(): GuestAnswers[] {
     return this.#deps.model().guests.flatMap((guest) => {
-      const ids = listConfirmableIds(this.describe(guest))
-      if (ids.length === 0) return []
-      return { change: this.toChange(guest.id, confirmApplications(this.get(guest), ids)), count: ids.length }
+      const answers = listConfirmableIds(this.describe(guest)).map((id) => ({ id, rings: true }))
+      return answers.length === 0 ? [] : { tracker: this, guest, answers }
     })
   }
 
@@ -257,25 +257,27 @@ export class ApplicationTracker implements ApplicationFacts {
 
 type WriteDeps = Pick<GuestMonitorDeps, 'gate' | 'journal' | 'dispatch'>
 
-export function confirmAllApplications(
-  trackers: readonly ApplicationTracker[],
-  deps: WriteDeps,
-  by: string,
-): ChoiceOutcome {
+type TrackedGuest = { readonly tracker: ApplicationTracker; readonly guest: GuestModel }
+type GuestAnswers = TrackedGuest & { readonly answers: readonly RingAnswer[] }
+
+export function answerApplications(targets: readonly GuestAnswers[], deps: WriteDeps, by: string): ChoiceOutcome {
   if (deps.gate?.getRefusalReason() !== undefined) return NOT_LEADER
-  const plans = trackers.flatMap((tracker) => tracker.planConfirmations())
-  if (plans.length === 0) return { ok: true, sentence: 'There is nothing to confirm.' }
-  const total = plans.reduce((sum, { count }) => sum + count, 0)
-  const sentence = `${by} confirmed ${formatCount(total, 'application')} in ${formatCount(plans.length, 'guest')}.`
-  const changes = plans.map(({ change }) => change)
-  return writeTogether(trackers, changes, sentence, deps)
+  if (targets.length === 0) return { ok: true, sentence: 'Nothing was changed.' }
+  const changes: ServiceChange[] = []
+  for (const { tracker, guest, answers } of targets) {
+    const result = applyAnswers(tracker.get(guest), answers)
+    if (!result.ok) return failure(result.code, `${formatGuestName(guest)}: ${result.sentence}`)
+    changes.push(tracker.toChange(guest.id, result.record))
+  }
+  const answers = targets.flatMap((target) => target.answers)
+  const clauses = [...Map.groupBy(answers, ({ rings }) => (rings ? 'ring' : 'only warn'))].map(
+    ([effect, { length }]) => `${formatCount(length, 'application')} ${effect}`,
+  )
+  const trackers = targets.map(({ tracker }) => tracker)
+  return writeTogether(trackers, changes, `${by} let ${clauses.join(' and ')}.`, deps)
 }
 
-export function allowRestarts(
-  targets: readonly { readonly tracker: ApplicationTracker; readonly guest: GuestModel }[],
-  deps: WriteDeps,
-  by: string,
-): ChoiceOutcome {
+export function allowRestarts(targets: readonly TrackedGuest[], deps: WriteDeps, by: string): ChoiceOutcome {
   if (deps.gate?.getRefusalReason() !== undefined) return NOT_LEADER
   if (targets.length === 0) return { ok: true, sentence: 'No guest was chosen.' }
   const changes: ServiceChange[] = []

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { confirmAllApplications } from '../../../../src/engine/guests/applications/tracker.ts'
+import { answerApplications } from '../../../../src/engine/guests/applications/tracker.ts'
 import { buildApplicationList } from '../../../../src/http/page/application-rows.ts'
 import { deepTest } from '../../../support/sampling.ts'
 import { CHECKED, open } from './night.ts'
@@ -15,9 +15,7 @@ deepTest('a row follows a confirmation, the consent to restarts, a pause and a s
     night.daemon().alerting.createSilence({ matchers, forMs: 60_000, by: 'anna', comment: '' })
   await night.wait(70)
   expect(await listOutlooks(night)).toEqual(['Warns', 'Warns'])
-  expect(night.daemon().applicationChoices().confirmAll('anna').sentence).toBe(
-    'anna confirmed 2 applications in 2 guests.',
-  )
+  expect(night.daemon().applicationChoices().confirmAll('anna').sentence).toBe('anna let 2 applications ring.')
   night.choose({ do: 'allow-restart', isAllowed: true })
   expect(await listOutlooks(night)).toEqual(['Rings', 'Restarts guest, then rings'])
   await night.daemon().order({ order: 'pause', target: '*', forMs: 60_000, by: 'anna', reason: 'work' })
@@ -62,12 +60,13 @@ test.each([
 })
 
 deepTest('"Confirm all" is one write for all clusters, and is refused if that fails', () => {
-  const trackers = ['home', 'away'].map((change) => ({
-    save: () => true,
-    planConfirmations: () => [{ change, count: 1 }],
+  const targets = ['home', 'away'].map((change) => ({
+    tracker: { save: () => true, get: () => ({}), toChange: () => change },
+    guest: {},
+    answers: [],
   }))
   const write = vi.fn(() => false)
-  expect(confirmAllApplications(trackers, { journal: { write } }, 'anna')).toMatchObject({ code: 'store-unavailable' })
+  expect(answerApplications(targets, { journal: { write } }, 'anna')).toMatchObject({ code: 'store-unavailable' })
   expect(write.mock.calls).toEqual([[['home', 'away']]])
 })
 
