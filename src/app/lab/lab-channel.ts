@@ -37,7 +37,11 @@ export class LabChannel {
 
   /** Writes the webhook URL to a private file, because the URL is a secret. */
   writeWebhookUrlFile(file: string): void {
-    writeFileSync(file, `${this.#server.url}${this.#discord.path}\n`, { mode: 0o600 })
+    writeFileSync(file, `${this.webhookUrl}\n`, { mode: 0o600 })
+  }
+
+  get webhookUrl(): string {
+    return `${this.#server.url}${this.#discord.path}`
   }
 
   get address(): string {

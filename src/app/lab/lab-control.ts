@@ -26,7 +26,7 @@ const COMMAND_SCHEMA = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('break-boot'), host: z.string(), bootCount: z.literal(1) }),
   z.strictObject({ kind: z.literal('panic'), host: z.string(), rebootsAfterMs: z.int().positive() }),
   z.strictObject({ kind: z.literal('set-boot-time'), host: z.string(), bootMs: z.int().positive() }),
-  z.strictObject({ kind: z.literal('new-updates') }),
+  z.strictObject({ kind: z.enum(['new-updates', 'start-watchdog']) }),
   z.strictObject({ kind: z.literal('pbs'), fault: z.enum(PBS_FAULTS) }),
   z.strictObject({ kind: z.enum(['guest-stop', 'guest-shutdown', 'guest-start', 'guest-hang']), guest: z.string() }),
   z.strictObject({ kind: z.literal('guest-freeze'), guest: z.string(), state: z.enum(FROZEN_STATES) }),
@@ -58,18 +58,27 @@ const MAX_COMMAND_BYTES = 4096
 
 /**
  * A command for a running lab. It can change the simulated environment, control the notification channel, publish
- * package updates or inject a Backup Server fault.
+ * package updates, inject a Backup Server fault or start the watchdog of a fresh lab.
  */
 export type LabControlCommand =
   | Action
   | { readonly kind: ChannelCommand }
   | { readonly kind: 'new-updates' }
+  | { readonly kind: 'start-watchdog' }
   | { readonly kind: 'pbs'; readonly fault: PbsFault }
 
 /** Accepts lab commands on a Unix socket that belongs to the current user. */
-export function serveLabControl(lab: Lab, channel: LabChannel, nodes: SimulatedNodes, socket: string): Promise<Server> {
+export function serveLabControl(
+  lab: Lab,
+  channel: LabChannel,
+  nodes: SimulatedNodes,
+  socket: string,
+  startWatchdog?: () => Promise<LabControlResult>,
+): Promise<Server> {
   const execute = (command: LabControlCommand) => {
     if (command.kind === 'new-updates') return nodes.publishUpdates()
+    if (command.kind === 'start-watchdog')
+      return startWatchdog?.() ?? { ok: false, sentence: 'This lab starts its watchdog by itself.' }
     if (command.kind === 'pbs') {
       const sentence = 'This lab has no Backup Server. Start it with: proxmox-watchdog lab --pbs'
       return lab.backupServer()?.injectFault(command.fault) ?? { ok: false, sentence }
@@ -87,7 +96,7 @@ function isChannelCommand(command: LabControlCommand): command is { readonly kin
   return command.kind in CHANNEL_COMMANDS
 }
 
-type LabControlResult = { readonly ok: boolean; readonly sentence: string }
+export type LabControlResult = { readonly ok: boolean; readonly sentence: string }
 
 async function handleControlRequest(
   execute: (command: LabControlCommand) => LabControlResult | Promise<LabControlResult>,

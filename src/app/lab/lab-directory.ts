@@ -66,6 +66,7 @@ export type LabPaths = {
   readonly pbsTokenFile: string
   readonly upsPasswordFile: string
   readonly configuration: string
+  readonly installerOptions: string
   readonly socket: string
 }
 
@@ -79,6 +80,7 @@ export function labPaths(directory: string): LabPaths {
     pbsTokenFile: join(directory, 'pbs-token'),
     upsPasswordFile: join(directory, 'ups-password'),
     configuration: join(directory, 'proxmox-watchdog.yaml'),
+    installerOptions: join(directory, 'installer-options.json'),
     socket: join(directory, 'lab.sock'),
   }
 }

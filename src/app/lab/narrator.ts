@@ -127,6 +127,11 @@ export class Narrator {
     this.#write(`${wrap(text, this.#columns, /^ */.exec(text)?.[0] ?? '')}\n`)
   }
 
+  /** Prints text that the user will copy, and that must therefore stay on one line. */
+  printUnwrapped(text: string): void {
+    this.#write(`${text}\n`)
+  }
+
   /** Prints names and their descriptions, in two columns if the terminal is wide enough. */
   printColumns(pairs: readonly LabelledRow[]): void {
     const width = Math.max(...pairs.map(([name]) => name.length))

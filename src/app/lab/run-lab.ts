@@ -1,7 +1,7 @@
 import { existsSync, realpathSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { randomSecret } from '../../accounts/secrets.ts'
-import { formatDurationText } from '../../core/format.ts'
+import { formatDurationText, formatList } from '../../core/format.ts'
 import type { CodedFailure, Result } from '../../core/result.ts'
 import { outletKey } from '../../core/state/features/power.ts'
 import type { Event } from '../../core/state/types.ts'
@@ -22,11 +22,12 @@ import { addUser } from '../access/manage-accounts.ts'
 import type { RunningDaemon } from '../daemon.ts'
 import { onStopSignals } from '../stop-signals.ts'
 import { PacedClock } from '../system-clock.ts'
+import { FreshInstallation } from './fresh-lab.ts'
 import { seedHistory } from './history.ts'
 import { LabChannel } from './lab-channel.ts'
 import { getLabOutletRef, renderLabConfiguration } from './lab-configuration.ts'
 import { LabContainer, type PagePort, type WatchdogContext } from './lab-container.ts'
-import { serveLabControl } from './lab-control.ts'
+import { type LabControlResult, serveLabControl } from './lab-control.ts'
 import { preloadDaemon, startLabDaemon } from './lab-daemon.ts'
 import {
   checkDirectoryOwnership,
@@ -50,6 +51,8 @@ export type LabRunOptions = {
   readonly pbs?: boolean
   /** Whether the lab is one node with the watchdog in a container on it. Such a lab has no tour. */
   readonly singleNode?: boolean
+  /** Whether the single node has no configuration, so that its watchdog starts only once `setup` has written one. */
+  readonly fresh?: boolean
   /** Whether to run the guided tour. Without it, the lab waits for commands from another terminal. */
   readonly tour: boolean
   /** Whether to keep running after the tour, until interrupted. */
@@ -79,7 +82,7 @@ export async function runLab(options: LabRunOptions): Promise<LabRunResult> {
   let removeDirectory = () => {}
   try {
     if (options.singleNode !== true) await preloadDaemon()
-    const clock = new PacedClock(options.pace ?? (await measureLabSpeed()))
+    const clock = new PacedClock(options.pace ?? (await chooseDefaultPace(options)))
     const openedLab = await openLab(options, clock)
     const { lab, paths, number } = openedLab
     removeDirectory = () => removeLabDirectory(paths)
@@ -107,6 +110,14 @@ export async function runLab(options: LabRunOptions): Promise<LabRunResult> {
     process.off('exit', removeDirectory)
     stopListening()
   }
+}
+
+/** The configuration that `setup` writes has the usual timeouts, which are too short for the lab's full speed. */
+const MAX_FRESH_PACE = 10
+
+async function chooseDefaultPace({ fresh }: LabRunOptions): Promise<number> {
+  const pace = await measureLabSpeed()
+  return fresh === true ? Math.min(pace, MAX_FRESH_PACE) : pace
 }
 
 type OpenedLab = { readonly lab: Lab; readonly number: number; readonly paths: LabPaths }
@@ -168,19 +179,20 @@ async function runWatchdogInLab(
   options: LabRunOptions,
   interruptController: AbortController,
 ): Promise<LabRunResult> {
-  const { lab, channel, clock, number } = session
+  const { lab, channel, clock } = session
   const problem = prepareLabDirectory(paths, LAB_CREDENTIALS.password)
   if (problem !== undefined) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${problem}` }
   channel.writeWebhookUrlFile(paths.webhook)
   writeFileSync(paths.apiTokenFile, `${LAB_API_TOKEN.secret}\n`, { mode: 0o600 })
   if (options.pbs === true) writeFileSync(paths.pbsTokenFile, `${LAB_PBS_TOKEN.secret}\n`, { mode: 0o600 })
   writeFileSync(paths.upsPasswordFile, `${LAB_UPSD_USER.password}\n`, { mode: 0o600 })
-  writeFileSync(paths.configuration, renderLabConfiguration(lab, paths, BASE_HTTP_PORT + number - 1, clock.pace))
-  const user = await addUser(paths.state, { name: STATUS_PAGE_USER, password: session.password, role: 'operator' })
-  if (!user.ok) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${user.sentence}` }
-  const history = seedHistory(lab, paths.state, clock.now())
-  if (!history.ok) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${history.sentence}` }
+  if (options.fresh !== true) {
+    const configured = await configureWatchdog(session, paths)
+    if (!configured.ok)
+      return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${configured.sentence}` }
+  }
   const narrator = new Narrator({ ...options, startMs: clock.now().monoMs })
+  narrator.showMessageBodies = options.singleNode === true
   const nodes = new SimulatedNodes(lab)
   nodes.epochMs = Date.now() - lab.nowMs()
   let fatalError: string | undefined
@@ -189,9 +201,12 @@ async function runWatchdogInLab(
     interruptController.abort()
   }
   const context = { lab, clock, narrator, file: paths.configuration, onFatal }
-  const started = await (options.singleNode === true ? startInContainer(context) : startInThisProcess(context, nodes))
+  const started =
+    options.fresh === true
+      ? leaveToSetup(context, paths)
+      : await (options.singleNode === true ? startInContainer(context) : startInThisProcess(context, nodes))
   if (!started.ok) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${started.sentence}` }
-  const control = await serveLabControl(lab, channel, nodes, paths.socket)
+  const control = await serveLabControl(lab, channel, nodes, paths.socket, started.startLater)
   channel.onChannelUpdate((update) => narrator.printChannelMessage(clock.now().monoMs, update))
   started.daemon?.subscribe((event: Event) => narrator.narrate(event))
   try {
@@ -207,9 +222,18 @@ async function runWatchdogInLab(
   }
 }
 
+/** Gives the watchdog a configuration, a login and a made-up history. */
+async function configureWatchdog({ lab, clock, number, password }: LabSession, paths: LabPaths): Promise<Result> {
+  writeFileSync(paths.configuration, renderLabConfiguration(lab, paths, BASE_HTTP_PORT + number - 1, clock.pace))
+  const user = await addUser(paths.state, { name: STATUS_PAGE_USER, password, role: 'operator' })
+  return user.ok ? seedHistory(lab, paths.state, clock.now()) : user
+}
+
 type LabWatchdog = {
   /** Undefined if the watchdog runs in another process. */
   readonly daemon?: RunningDaemon
+  /** Set if the watchdog waits for `setup` to start it. */
+  readonly startLater?: () => Promise<LabControlResult>
   readonly tcp: () => PagePort
   readonly stop: (signal: AbortSignal) => Promise<void>
 }
@@ -223,10 +247,19 @@ async function startInThisProcess(
 }
 
 async function startInContainer(context: WatchdogContext): Promise<Result<LabWatchdog>> {
-  context.narrator.showMessageBodies = true
   const container = new LabContainer(context)
   const started = await container.start()
   return started.ok ? { ok: true, tcp: () => started.tcp, stop: () => container.stop() } : started
+}
+
+function leaveToSetup(context: WatchdogContext, paths: LabPaths): Result<LabWatchdog> {
+  const installation = new FreshInstallation(context, paths)
+  return {
+    ok: true,
+    startLater: () => installation.startWatchdog(),
+    tcp: () => ({ ok: false, sentence: 'setup chooses the port' }),
+    stop: () => installation.stop(),
+  }
 }
 
 async function runTourAndWait(
@@ -237,14 +270,15 @@ async function runTourAndWait(
   signal: AbortSignal,
 ): Promise<TourOutcome> {
   const { lab, clock, number } = session
-  printIntroduction(session, started, narrator, options.strip)
+  const program = findProgramName(options.env.PATH)
+  if (options.fresh === true) printSetupInstructions(session, narrator, program)
+  else printIntroduction(session, started, narrator, options.strip)
   const { daemon } = started
   const outcome =
     options.tour && daemon !== undefined ? await runTour({ lab, daemon, narrator, clock, signal }) : 'done'
   if (!options.stay || signal.aborted) return outcome
   if (options.tour) printStatusPageLogin(session, started, narrator)
   narrator.printHeading('The lab will keep running until you press Ctrl-C. From another terminal, try:')
-  const program = findProgramName(options.env.PATH)
   const labFlag = number === 1 ? '' : ` --lab ${number}`
   const commands = options.singleNode === true ? SINGLE_NODE_COMMANDS : SUGGESTED_COMMANDS
   narrator.printColumns(commands.map(([command, description]) => [`${program}${labFlag} ${command}`, description]))
@@ -285,6 +319,7 @@ const SINGLE_NODE_COMMANDS = [
   ['guests', 'list the guests; pihole, nextcloud and minecraft have no "Start at boot"'],
   ['lab guest minecraft shutdown', 'shut a guest down as its owner would'],
   KILL_APPLICATION,
+  ['lab guest hass hang', 'hang a VM'],
   ['lab crash pve1', 'crash the node, and the watchdog with it; compare lab reboot pve1'],
   ['lab mains off', 'start a blackout; after lab mains on, the NAS is too late for jellyfin'],
   ['lab boot-time nas 600', 'make the NAS even later'],
@@ -298,6 +333,22 @@ function printStatusPageLogin({ password }: LabSession, started: LabWatchdog, na
     ['page', `http://127.0.0.1:${tcp.port}/`],
     ['login', `${STATUS_PAGE_USER}, password ${password} (needed to make changes; valid for this run only)`],
   ])
+}
+
+function printSetupInstructions(
+  { lab, channel, clock, number }: LabSession,
+  narrator: Narrator,
+  program: string,
+): void {
+  const hosts = lab.state().hosts.map(({ name, address }) => `${name} at ${address}`)
+  narrator.printHeading('A simulated node is waiting for its watchdog')
+  narrator.printWithoutTimestamp(
+    `  The lab has ${formatList(hosts)}. One real second is ${formatDurationText(clock.pace * 1000)} in the lab.`,
+  )
+  narrator.printHeading('First run this in another terminal:')
+  narrator.printUnwrapped(`  ${program} --lab ${number} setup`)
+  narrator.printHeading('When it asks for a channel, paste this. Its messages and rings appear here.')
+  narrator.printUnwrapped(`  ${channel.webhookUrl}`)
 }
 
 function printIntroduction(session: LabSession, started: LabWatchdog, narrator: Narrator, strip: StripKind): void {

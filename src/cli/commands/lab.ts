@@ -8,6 +8,7 @@ type LabRunOptions = {
   readonly pace?: string
   readonly pbs?: boolean
   readonly singleNode?: boolean
+  readonly fresh?: boolean
   readonly tour: boolean
   readonly stay?: boolean
 }
@@ -45,6 +46,10 @@ export function labCommand(cli: Cli): Command {
     .option('--strip <kind>', 'the kind of power device, such as shelly or tasmota (default: kasa)')
     .option('--pbs', 'add a Proxmox Backup Server')
     .option('--single-node', 'simulate one node with the watchdog in a container on it; there is no tour')
+    .option(
+      '--fresh',
+      'with --single-node: begin without a configuration, to rehearse `setup`; the pace is at most 10 by default',
+    )
     .option('--no-tour', 'skip the tour and wait for commands from another terminal')
     .option('--stay', 'keep running after the tour until interrupted (the default on a terminal)')
     .addHelpText(
@@ -365,6 +370,11 @@ export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exi
   if (pace !== undefined && !(pace >= 1 && pace <= MAX_PACE)) {
     return fail(cli, { exit: 'usage', sentence: `--pace must be a number from 1 to ${MAX_PACE}, not ${options.pace}.` })
   }
+  if (options.fresh === true && options.singleNode !== true)
+    return fail(cli, {
+      exit: 'usage',
+      sentence: '--fresh needs --single-node. Run: proxmox-watchdog lab --single-node --fresh',
+    })
   const { STRIP_KINDS } = await import('../../lab/servers/switches/kinds.ts')
   const strip = STRIP_KINDS.get(options.strip ?? 'kasa')
   if (strip === undefined) {
@@ -382,6 +392,7 @@ export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exi
     strip,
     pbs: options.pbs,
     singleNode: options.singleNode,
+    fresh: options.fresh,
     tour: options.tour,
     stay: options.stay === true,
     write: (text) => terminal.raw(text),

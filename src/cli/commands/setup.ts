@@ -45,6 +45,7 @@ export function setupCommand(cli: Cli): Command {
       '--grant-later',
       'continue even if the token lacks privileges; `proxmox role` prints the commands that grant them',
     )
+    .option('--after-grant', 'ask the last questions of a first setup that ran with --grant-later')
     .option(
       '--cluster <name>',
       'the name of a new cluster, by default its Proxmox name; or the cluster for --replace-token',
@@ -138,7 +139,11 @@ export function setupCommand(cli: Cli): Command {
     .option('--docker-hosts <name=url,...>', 'the Docker hosts to add, with addresses as in DOCKER_HOST')
     .addHelpText('after', EPILOGUE)
   return setup.action(async (step: StepArgument | undefined, options: SetupOptions) => {
-    const { runSetup } = await import('../setup/run.ts')
+    const { lab, config } = cli.globalOptions()
+    const runSetup =
+      lab !== undefined && config === undefined
+        ? (await import('../setup/in-lab.ts')).runSetupInLab
+        : (await import('../setup/run.ts')).runSetup
     const prompts = cli.terminal.canPrompt
       ? (await import('../setup/terminal-prompts.ts')).createTerminalPrompts()
       : undefined

@@ -27,6 +27,8 @@ export interface Prompts {
   confirm(message: string, initial: boolean): Promise<boolean | undefined>
   select(message: string, choices: readonly Choice[], initial?: string): Promise<string | undefined>
   multiselect(message: string, choices: readonly Choice[], initial: readonly string[]): Promise<string[] | undefined>
+  /** Shows the newest line of `progress` until that ends. Returns false if the user skips the wait. */
+  wait(progress: AsyncIterable<string>): Promise<boolean | undefined>
   print(tone: MessageStyle, text: string): void
 }
 
@@ -153,6 +155,11 @@ export class Dialogue {
     return (await this.#prompt<readonly string[]>(message, question, (prompts) =>
       prompts.multiselect(message, choices, question.initialValue),
     )) as Value[]
+  }
+
+  /** Returns whether `progress` has ended. Without a terminal, nothing waits. */
+  wait(progress: AsyncIterable<string>): Promise<boolean> {
+    return this.#prompt('', { unattendedDefault: false }, (prompts) => prompts.wait(progress))
   }
 
   async #prompt<Value>(

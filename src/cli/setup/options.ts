@@ -38,6 +38,7 @@ export type SetupOptions = DeviceOptions & {
   readonly replaceToken?: boolean
   readonly revokePrivileges?: boolean
   readonly grantLater?: boolean
+  readonly afterGrant?: boolean
   readonly cluster?: string
   readonly matchByName?: boolean
   readonly removeNodes?: boolean

@@ -40,6 +40,12 @@ export async function applyConfiguration(
     dialogue.print('good', 'The running watchdog has loaded the changes.')
     return { ok: true, isRunning: true }
   }
+  const started = await session.environment.startWatchdog?.()
+  if (started !== undefined) {
+    if (!started.ok) return { ok: false, sentence: started.sentence }
+    dialogue.print('good', started.sentence)
+    return { ok: true, isRunning: true }
+  }
   if (kind !== 'service') {
     const startCommand =
       kind === 'container' ? `docker compose ${reloadReply.ok ? 'restart' : 'up --detach'}` : session.command('run')

@@ -33,6 +33,8 @@ export type SetupEnvironment = {
   readonly networks: readonly DiscoveryNetwork[]
   /** Returns the ARP cache as a map from IP address to MAC address. */
   readonly readMacAddresses?: () => ReadonlyMap<string, string>
+  /** Starts or restarts a watchdog that is not a systemd service. Only the lab can do that. */
+  readonly startWatchdog?: () => Promise<{ readonly ok: boolean; readonly sentence: string }>
 }
 
 export type ReplacedToken = { readonly cluster: string; readonly id: string; readonly successorId: string }

@@ -1,3 +1,4 @@
+import { createInterface } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
 import { MultiSelectPrompt } from '@clack/core'
 import * as clack from '@clack/prompts'
@@ -55,6 +56,7 @@ export function createTerminalPrompts(
       awaitAnswer(clack.select({ ...commonOptions(message), options: options(choices), initialValue })),
     multiselect: (message, choices, initialValues) =>
       awaitAnswer(askCheckboxes({ ...commonOptions(message), options: options(choices), initialValues })),
+    wait: (progress) => showProgress(input, output, progress),
     print(tone, text) {
       if (tone === 'copy') return void output.write(`\n${sanitizeForTerminal(text)}\n\n`)
       const lines = text
@@ -62,6 +64,34 @@ export function createTerminalPrompts(
         .map((line) => wrap(line, (output.columns ?? 0) - GUTTER_WIDTH, /^ */.exec(line)?.[0] ?? ''))
       printers[tone](sanitizeForTerminal(lines.join('\n')), { output })
     },
+  }
+}
+
+/** `clack.spinner` cannot be skipped, and exits the process on Ctrl-C. */
+async function showProgress(input: Readable, output: Writable, progress: AsyncIterable<string>) {
+  output.write(`${clack.S_BAR}\n`)
+  const line = createInterface({ input, output, terminal: true })
+  let isSkipped = false
+  let isCancelled = false
+  line.on('line', () => {
+    isSkipped = true
+  })
+  // Ctrl-C and Ctrl-D both close the interface.
+  line.on('close', () => {
+    isCancelled = true
+  })
+  try {
+    for await (const text of progress) {
+      if (isSkipped || isCancelled) break
+      const prompt = `${clack.symbol('active')}  ${sanitizeLine(text)} (Enter to skip) `
+      if (prompt === line.getPrompt()) continue
+      line.setPrompt(prompt)
+      line.prompt()
+    }
+    if (!isSkipped) output.write('\n')
+    return isCancelled ? undefined : !isSkipped
+  } finally {
+    line.close()
   }
 }
 
