@@ -66,6 +66,7 @@ function siteWith(situation: Situation, state = healthySiteState()) {
     dispatch: (input: Input) => input.kind === 'noted' && log.push(input.sentence),
     perform: (action) => runner.perform(action),
     getReadiness: () => undefined,
+    getMonitor: () => undefined,
     toHoldTarget: ({ node }) => ({ node, host: node }),
   })
   const daemon = Object.assign(new FakeDaemon(state), { watched: [watch], guestOrderService: () => orders })

@@ -104,6 +104,7 @@ export class GuestService {
     this.orders = new GuestOrderService({
       ...deps,
       getReadiness: (cluster) => deps.getCheckInputs(cluster)?.evidence?.readiness,
+      getMonitor: (cluster) => this.getMonitor(cluster),
       watches: () => [...this.#runningMonitors.keys()],
       perform: (action) => deps.clients.actions.perform(action),
       toHoldTarget: this.toHoldTarget,

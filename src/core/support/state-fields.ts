@@ -471,7 +471,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     by: AUTHOR,
   },
   guestRecords: {
-    ...keep('resets', 'outageResets'),
+    ...keep('resets', 'outageResets', 'resetOrderedAt'),
     counts: keep('watchdog', 'probable', 'recovery'),
     last: keep('at', 'seenBy', 'unlogged'),
     signs: {
@@ -659,7 +659,7 @@ const RESET: Rule<RecordedReset> = {
         wasRecoveryEnabled: 'omit',
         hangEndedAt: 'omit',
         reportDeferredAt: 'omit',
-        faults: 'omit',
+        faults: keep('count', 'changedAt'),
         restart: 'omit',
         rebootedAt: 'omit',
         boot: 'omit',

@@ -21,6 +21,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { GuestOrderPreview, GuestOrderRequest, GuestOrders } from '../../ports/guest-orders.ts'
 import type { OrderResponse } from '../../ports/updates.ts'
+import type { GuestMonitor } from './monitor.ts'
 
 export type GuestOrderDeps = {
   readonly clock: Pick<Clock, 'now'>
@@ -28,6 +29,7 @@ export type GuestOrderDeps = {
   readonly dispatch: (input: Input) => void
   readonly watches: () => readonly Pick<ClusterWatch, 'cluster' | 'pollMs' | 'views' | 'refresh' | 'permissions'>[]
   readonly getReadiness: (cluster: string) => ReadinessFacts | undefined
+  readonly getMonitor: (cluster: string) => GuestMonitor | undefined
   readonly perform: Actions['perform']
   readonly toHoldTarget: (guest: GuestModel, model: ClusterModel) => HoldTarget
 }

@@ -42,7 +42,7 @@ export function collectOrderEvidence(watched: WatchedGuest, context: RestartCont
 }
 
 /** The alert advises opening the console, whose task has a name that few would recognize. */
-function checkConsole({ task }: GuestModel): Hold | undefined {
+export function checkConsole({ task }: GuestModel): Hold | undefined {
   if (!CONSOLE_TASKS.has(task?.type ?? '')) return undefined
   return { code: 'task', sentence: 'Its console is open in Proxmox. Close that first.' }
 }

@@ -133,6 +133,8 @@ export type GuestRecord = {
    */
   readonly resets: readonly Instant[]
   readonly outageResets: number
+  /** The time of an operator's reset. It ends with the VM's `ProxmoxGuestHung`, or with the next automatic reset. */
+  readonly resetOrderedAt?: Instant
   /** State that applies only to the current QEMU process, and is cleared when the process changes. */
   readonly run: {
     readonly process?: string
