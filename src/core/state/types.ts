@@ -77,6 +77,8 @@ export type HostRecord = {
   readonly starts?: { readonly [After in OffCause]?: StartResult }
   readonly macs?: MacAddresses
   readonly seenRunning?: SeenRunning
+  /** The address at which the host has answered on port 8006. It says nothing about a host that has another one now. */
+  readonly proxmoxPortAddress?: string
   /**
    * The reason why the host's configured outlets are suspected to be wrong. The field is cleared by an operator, or by
    * a power cycle that verifies the outlets.

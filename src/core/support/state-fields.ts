@@ -287,6 +287,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     ),
     starts: { cut: START_RESULT, shutdown: START_RESULT },
     macs: MAC_ADDRESSES,
+    proxmoxPortAddress: 'name',
     seenRunning: { bootId: 'id', lost: keep('with', 'at') },
     proofs: { ...RECOVERY_TIMES, ...keep('at', 'by'), ...keys('outlets') },
     timer: TIMER,
