@@ -3,7 +3,7 @@ import type { ObservedAlertName } from '../alert-catalog/table.ts'
 import type { InboxItem } from '../alert-catalog/types.ts'
 import type { EventCode, GuardCode, Hold, Severity } from '../codes.ts'
 import type { ClockStep, Instant } from '../time.ts'
-import type { ApplicationRecord } from './features/applications.ts'
+import type { ApplicationRecord, FirstScanRecord } from './features/applications.ts'
 import type { ActionResult, PlanAction } from './features/cluster-actions.ts'
 import type { DependencyMap } from './features/dependencies.ts'
 import type { DisarmRow } from './features/disarm.ts'
@@ -204,6 +204,8 @@ export type Meta = {
   readonly clusterSizes?: Readonly<Record<string, number>>
   /** The hosts that were last reported as the nodes of each Proxmox cluster. */
   readonly clusterNodes?: Readonly<Record<string, readonly string[]>>
+  /** The first scan for applications in each Proxmox cluster. */
+  readonly firstScans?: Readonly<Record<string, FirstScanRecord>>
   /** Whether `migrateProvenOutlets` has run on this state. It is undefined in a state written by an older version. */
   readonly recordsProvenOutlets?: boolean
   /** The time at which the last weekly report was due, in Unix milliseconds. It is stored before the report is sent. */

@@ -529,6 +529,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     clusterSizes: ['keep'],
     toldRisks: ['keep'],
     clusterNodes: ['key'],
+    firstScans: 'omit',
     inheritedPowerOns: [{ ...keep('until'), ...codes('operation') }],
   },
   liveHosts: {

@@ -169,6 +169,17 @@ export type ApplicationRecord = {
 
 export const EMPTY_APPLICATION_RECORD: ApplicationRecord = { applications: [], down: [], restarts: [] }
 
+/** The one scan of a cluster whose applications are watched without an hour of learning. */
+export type FirstScanRecord = {
+  /** Undefined while the scan is still to come. */
+  readonly startedAt?: Instant
+  readonly totalGuests: number
+  /** The guests that had long been running at its start, and have not been scanned yet. */
+  readonly waitingIds: readonly string[]
+}
+
+export type FirstScanProgress = { readonly scannedGuests: number; readonly totalGuests: number }
+
 /** What Proxmox says about a guest's network and configuration right now. */
 export type GuestNetwork = {
   /** The addresses on the cards whose MAC addresses are in the guest's configuration. */
