@@ -52,6 +52,7 @@ export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = 
   startGuest: { requiredAccess: 'operator' },
   resumeGuest: { requiredAccess: 'operator' },
   restartGuest: { requiredAccess: 'operator' },
+  resetGuest: { requiredAccess: 'operator' },
   chooseApplication: { requiredAccess: 'operator' },
   confirmApplications: { requiredAccess: 'operator' },
   allowRestarts: { requiredAccess: 'operator' },

@@ -38,4 +38,10 @@ export const GUEST_ORDER_ROUTES = {
     description:
       'Reboots a guest in which an application is down, even if restarts are not allowed for it. Responds with the code `restarting` once Proxmox has accepted the request.',
   },
+  resetGuest: {
+    ...COMMON_ROUTE_FIELDS,
+    path: '/api/v1/guests/reset',
+    description:
+      'Resets a VM that is reported as hung and still shows no sign of life, even if `guests.recover` is off. Its unsaved data is lost.',
+  },
 } as const satisfies Record<string, Route>

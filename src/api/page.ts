@@ -350,7 +350,7 @@ export type ClusterRow = Pick<Cluster, 'trusted'> & {
 }
 
 export type GuestAction = {
-  readonly order: 'start-guest' | 'resume-guest'
+  readonly order: 'start-guest' | 'resume-guest' | 'reset-guest'
   readonly cluster: string
   /** An ID such as `qemu/100`. */
   readonly guest: string
@@ -359,6 +359,15 @@ export type GuestAction = {
 }
 
 export type RestartAction = Omit<GuestAction, 'order'> & { readonly order: 'restart-guest' }
+
+/** Silences the alerts of the guest `id`, which has the form `CLUSTER/qemu/100`. */
+export type MuteAction = {
+  readonly order: 'mute-guest'
+  readonly id: string
+  readonly name: string
+  readonly matchers: readonly string[]
+  readonly forMs: number
+}
 
 export type RestartConsentAction = {
   readonly order: 'allow-restarts'
@@ -424,6 +433,8 @@ export type GuestCounts = Readonly<Record<GuestTile['group'], number>> & {
 export type GuestList = { readonly guests: readonly GuestRow[]; readonly outdated: readonly string[] }
 
 export type GuestDetails = GuestRow & {
+  /** The matchers that would silence all its alerts, and the silences on this guest that already do. */
+  readonly muting: { readonly matchers: readonly string[]; readonly silenceIds: readonly number[] }
   readonly applications?: GuestApplicationRows
   /** Whether it would be brought back after a failure, and how to exempt it. A template has none. */
   readonly comeback?: {
@@ -605,6 +616,7 @@ export type Action =
   | UpdateAction
   | GuestAction
   | RestartAction
+  | MuteAction
   | AlertRemedy
   | { readonly order: 'acknowledge'; readonly id: number; readonly comment?: string }
   | {

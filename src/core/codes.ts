@@ -345,8 +345,8 @@ export const EVENT_CODES = {
   'applications-changed': ['info', 'An operator has changed how the applications of a guest are watched.'],
   'guest-recovering': ['warning', 'A hung VM is being reset.'],
   'guest-recovery-failed': ['warning', 'An attempt to reset a hung VM failed or could not be confirmed.'],
-  'guest-order': ['info', 'An operator requested that a guest be started, resumed or restarted.'],
-  'guest-order-failed': ['warning', 'An operator’s request to start or resume a guest failed.'],
+  'guest-order': ['info', 'An operator requested that a guest be started, resumed, restarted or reset.'],
+  'guest-order-failed': ['warning', 'An operator’s request to start, resume or reset a guest failed.'],
   'guest-starting': ['info', 'The watchdog is starting or resuming a guest that was lost in a failure.'],
   'guest-would-start': ['info', 'A guest that was lost in a failure would be started or resumed in act mode.'],
   'guest-started': [

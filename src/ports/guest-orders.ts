@@ -11,10 +11,13 @@ export type GuestOrderRequest = { readonly cluster: string; readonly guest: stri
 /** `hold` is the reason why a command would be refused. `warning` says why the guest is not ready, and refuses nothing. */
 export type GuestOrderPreview = { readonly hold?: Hold; readonly warning?: string }
 
-/** Handles operator commands to start a stopped guest or resume a frozen VM. No method throws. */
+/** Handles operator commands to start a stopped guest, resume a frozen VM or reset a hung one. No method throws. */
 export interface GuestOrders {
   /** Refreshes the guest's state and checks whether the operator command is allowed. */
   preview(order: GuestOrder, request: GuestOrderRequest): Promise<GuestOrderPreview>
   /** Executes the operator command unless there is a reason to refuse it, and resolves once the result is known. */
   run(order: GuestOrder, request: GuestOrderRequest & { readonly by: string }): Promise<OrderResponse>
+  /** Runs the final check of a reset, and sends nothing. */
+  previewReset(request: GuestOrderRequest): Promise<GuestOrderPreview>
+  reset(request: GuestOrderRequest & { readonly by: string }): Promise<OrderResponse>
 }

@@ -25,7 +25,7 @@ const task =
 const tag = (name: string) => (site: GuestSite) => Object.assign(site.guest(), { tags: [name] })
 
 test.for<[string, SiteSpec]>([
-  ['guests.recover is off', {}],
+  ['not be reset automatically', {}],
   ['a tag excludes it', { recovery: RECOVERY, web: { tags: ['no-recover'] } }],
   ['until it has hung for 30 min', { recovery: { ...RECOVERY, afterMs: 1_800_000 } }],
 ])('a hung VM is reported once within five minutes, with the reason "%s"', async ([reason, spec]) => {
@@ -33,7 +33,7 @@ test.for<[string, SiteSpec]>([
   await site.pass(5)
   expect(site.isHungAlertFiring()).toBe(true)
   await site.pass(5)
-  expect(site.messages('guest-hung')).toEqual([expect.stringMatching(`${reason}.*qm reset 100`)])
+  expect(site.messages('guest-hung')).toEqual([expect.stringMatching(`${reason}.*“Reset VM”.*qm reset 100`)])
   expect(site.calls(/reset$/)).toEqual([])
 })
 

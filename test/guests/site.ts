@@ -127,6 +127,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
     commands: new GuestCommands(() => [monitor]),
     system: (id = WEB) => getGuestSystem(guest(id)),
     hang: (id = WEB) => lab.applyAction({ kind: 'guest-hang', guest: id }),
+    monitor: () => monitor,
     guestStates: () => monitor.guestStates,
     counts: () => monitor.guestStates.getState(WEB).record.counts,
     /** Returns the messages of the events with this code. */

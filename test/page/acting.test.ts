@@ -111,6 +111,17 @@ test('an alert is acknowledged and silenced in the name of the logged-in user, a
   expect(await act(card(page, 'Channels'), 'Run a drill')).toContain('discord: ok')
 })
 
+test('a guest is muted on its screen, which shows the silence and ends it', async () => {
+  const page = await visit('#/guest/102', { ...SCREENS.phone, as: 'deputy' })
+  await button(page, 'Mute').click()
+  await shows(dialog(page), /Duration 1 hour 1 day 1 week What/i)
+  await page.getByLabel('Duration').selectOption('1 day')
+  await confirm(page, 'Mute')
+  await shows(card(page, 'Muted'), /ends in (?:23 h|24 h|1 d).*by web:deputy/)
+  await act(card(page, 'Muted'), 'End silence')
+  await button(page, 'Mute').waitFor()
+})
+
 test('a problem is ignored for its guest, is listed with who did it, and returns when that is undone', async () => {
   const page = await visit('', { as: 'deputy' })
   await site().lab.applyAction({ kind: 'guest-stop', guest: 'app3' })

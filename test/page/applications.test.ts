@@ -73,6 +73,7 @@ test('a viewer sees the applications and the guests that are not watched, and ca
     ROUTES.confirmApplications,
     ROUTES.allowRestarts,
     ROUTES.restartGuest,
+    ROUTES.resetGuest,
   ]) {
     const response = await page.request.post(new URL(path, site().url).href, { data: {} })
     expect(await response.text()).toContain('only operators')
@@ -90,6 +91,20 @@ test('of 1,000 guests, only the rows near the screen are rendered, and a search 
   await page.getByLabel('Find an application').fill('ct999')
   await link(page, 'ct999').first().waitFor()
   expect(await accessibilityProblems(page)).toEqual([])
+})
+
+test('"Select all" ticks and unticks every guest whose restarts can be allowed', async () => {
+  const { guests: views } = await buildApplicationList(site().daemon)
+  const guests = views.map((view, index) => ({ ...view, isConsentOffered: index < 2 }))
+  const page = await visit('', { as: 'admin' })
+  await page.route(`**${PAGE_PATHS.applications}`, (route) => route.fulfill({ json: { guests } }))
+  await link(page.getByRole('navigation'), 'Applications').click()
+  await button(page, 'Allow restarts').click()
+  const ticked = dialog(page).getByRole('checkbox', { checked: true })
+  await page.getByLabel('Select all').check()
+  await expect.poll(() => ticked.count()).toBe(3)
+  await page.getByLabel('Select all').uncheck()
+  await expect.poll(() => ticked.count()).toBe(0)
 })
 
 test('on a phone, an operator confirms an application and adds another, but not the port of a printer', async () => {

@@ -212,7 +212,7 @@ export const HOLD_RULES_BY_PURPOSE = {
     ...OPERATOR_HOLD_RULES,
   },
   'guest-order': {
-    description: 'Start, resume or restart a guest at an operator’s request',
+    description: 'Start, resume, restart or reset a guest at an operator’s request',
     ...GUEST_ORDER_HOLD_RULES,
   },
   'late-start': {

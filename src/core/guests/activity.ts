@@ -165,6 +165,11 @@ export function hasPanicked({ observations }: GuestMonitorState): boolean {
   return observations.sample?.state === 'guest-panicked'
 }
 
+/** Reports whether a panic or its watchdog device has halted the VM, so that it has to be resumed after a reset. */
+export function isHalted(monitor: GuestMonitorState): boolean {
+  return hasPanicked(monitor) || monitor.record.run.paused === true
+}
+
 export function mayNeedReset(monitor: GuestMonitorState, now: Instant): boolean {
   return hasPanicked(monitor) || isPossiblyHung(monitor, now)
 }

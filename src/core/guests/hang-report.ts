@@ -1,5 +1,6 @@
 import type { HoldTarget } from '../actions/hold-rules.ts'
 import { listActiveHolds } from '../actions/holds.ts'
+import { toRecordKey } from '../alert-catalog/names.ts'
 import { isLockInUse } from '../cluster/guest-locks.ts'
 import { isSilenced } from '../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
@@ -9,13 +10,13 @@ import { formatDurationText } from '../format.ts'
 import type { GuestMonitorState, GuestRecoveryPolicy } from '../state/features/guests.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
-import { isHung, stalledMs } from './activity.ts'
+import { isHalted, isHung, stalledMs } from './activity.ts'
 import { findClusterResetBlocker, isExcludedFromRecovery } from './recover.ts'
 
 // This file decides when to report a hung VM for which no reset is due. It never permits an action.
 
 /** Sampling and delivery take up to two minutes more, so the owner is notified within six. */
-const REPORT_AFTER_MS = 4 * MINUTE_MS
+export const REPORT_AFTER_MS = 4 * MINUTE_MS
 /** A reset that is due within this time reports the hang soon enough. */
 const PROMPT_RESET_MS = 5 * MINUTE_MS
 /** How long a VM is given to continue after the end of whatever explained its stall. */
@@ -27,8 +28,7 @@ const SETTLING_MS = 2 * MINUTE_MS
  */
 export function findReportOnlyReason(guest: GuestModel, policy: GuestRecoveryPolicy | undefined): Hold | undefined {
   if (isSilenced(guest)) return undefined
-  if (policy === undefined)
-    return { code: 'recover-off', sentence: 'It will not be reset, because guests.recover is off.' }
+  if (policy === undefined) return { code: 'recover-off', sentence: 'It will not be reset automatically.' }
   if (isExcludedFromRecovery(guest))
     return { code: 'excluded', sentence: 'It will not be reset, because a tag excludes it.' }
   if (policy.afterMs <= PROMPT_RESET_MS) return undefined
@@ -63,4 +63,18 @@ export function shouldReportHang(monitor: GuestMonitorState): boolean {
   if (sampledAt === undefined) return false
   if (reportDeferredAt !== undefined && elapsedMs(reportDeferredAt, sampledAt) < SETTLING_MS) return false
   return isHung(monitor, { afterMs: REPORT_AFTER_MS }, sampledAt) && stalledMs(monitor, sampledAt) >= REPORT_AFTER_MS
+}
+
+/** `key` has the form `CLUSTER/qemu/100`. */
+export function isReportedHung(alerts: State['alerts'], key: string): boolean {
+  return alerts[toRecordKey('ProxmoxGuestHung', key)]?.raised?.holds === true
+}
+
+/** Says how the owner can reset a hung VM. The button cannot remove a lock. */
+export function adviseOnReset(guest: GuestModel, model: ClusterModel, monitor: GuestMonitorState): string {
+  const { vmid, node, lock } = guest
+  const reset = `qm reset ${vmid}${isHalted(monitor) ? ` && qm resume ${vmid}` : ''}`
+  return lock === undefined || isLockInUse(guest, model)
+    ? `If it stays hung, press “Reset VM” in the watchdog’s web UI, or run \`${reset}\` on ${node}.`
+    : `If it stays hung, run \`qm unlock ${vmid} && ${reset}\` on ${node}.`
 }

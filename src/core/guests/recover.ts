@@ -13,10 +13,12 @@ import {
 } from '../state/features/guests.ts'
 import { getRoundState } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
-import { DAY_MS, elapsedMs, type Instant } from '../time.ts'
-import { hasPanicked, inactiveMs, isHung, isPossiblyHung, mayNeedReset } from './activity.ts'
+import { DAY_MS, elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
+import { hasPanicked, inactiveMs, isHalted, isHung, isPossiblyHung, mayNeedReset } from './activity.ts'
 
 const OPT_OUT_TAGS = ['no-recover', 'maintenance']
+/** The time that a VM has to come back from an operator's reset before its owner is called again. */
+export const ORDERED_BOOT_MS = 10 * MINUTE_MS
 
 export type RecoveryContext = {
   readonly guest: GuestModel
@@ -42,7 +44,7 @@ export function collectResetEvidence(context: RecoveryContext): ResetEvidence {
   const monitorState = context.guestStates.get(guest.id) ?? INITIAL_GUEST_MONITOR_STATE
   const stallCause =
     findClusterResetBlocker(guest, model, monitorState.observations.sample?.lock) ??
-    findMultipleHungGuestsBlocker(context)
+    findMultipleHungGuestsBlocker(context, policy.afterMs, inactiveMs)
   return { monitorState, policy, isExcluded: isExcludedFromRecovery(guest), stallCause, now }
 }
 
@@ -99,10 +101,14 @@ export function findGuestStorageProblem(guest: GuestModel, model: ClusterModel):
  * - It is inactive and has missed a guest agent ping.
  * - It has been inactive for about as long as the VM to be reset, or longer.
  */
-function findMultipleHungGuestsBlocker({ guest, model, guestStates, policy, now }: RecoveryContext): Hold | undefined {
+export function findMultipleHungGuestsBlocker(
+  { guest, model, guestStates, now }: Omit<RecoveryContext, 'policy'>,
+  afterMs: number,
+  measureInactiveMs: typeof inactiveMs,
+): Hold | undefined {
   const guestInactiveMs = Math.max(
-    policy.afterMs,
-    inactiveMs(guestStates.get(guest.id) ?? INITIAL_GUEST_MONITOR_STATE, now),
+    afterMs,
+    measureInactiveMs(guestStates.get(guest.id) ?? INITIAL_GUEST_MONITOR_STATE, now),
   )
   const otherHungGuests = model.guests.filter(({ id, running }) => {
     const monitorState = guestStates.get(id)
@@ -111,7 +117,7 @@ function findMultipleHungGuestsBlocker({ guest, model, guestStates, policy, now 
     if (sample?.state === 'io-error' || sample?.state === 'unresponsive') return true
     return (
       isPossiblyHung(monitorState, now) &&
-      (misses > 0 || inactiveMs(monitorState, now) >= guestInactiveMs - policy.afterMs / 4)
+      (misses > 0 || measureInactiveMs(monitorState, now) >= guestInactiveMs - afterMs / 4)
     )
   })
   if (otherHungGuests.length === 0) return undefined
@@ -151,11 +157,16 @@ function findGuestResetBlocker(monitorState: GuestMonitorState, { policy, now }:
 }
 
 function recordRecoveryReset(monitorState: GuestMonitorState, now: Instant): GuestMonitorState {
+  const { record, observations } = recordReset(monitorState, now)
+  return { record: { ...record, outageResets: record.outageResets + 1, resetOrderedAt: undefined }, observations }
+}
+
+export function recordReset(monitorState: GuestMonitorState, now: Instant): GuestMonitorState {
   const { record, observations } = monitorState
-  const run = hasPanicked(monitorState) ? { ...record.run, needsResume: true } : record.run
+  const run = isHalted(monitorState) ? { ...record.run, needsResume: true } : record.run
   const resets = [...record.resets.filter((at) => elapsedMs(at, now) < DAY_MS), now]
   return {
-    record: { ...record, run, resets, outageResets: record.outageResets + 1 },
+    record: { ...record, run, resets },
     observations: { ...observations, inactiveSince: now, misses: 0, areProbesDown: false, agentLostAt: undefined },
   }
 }
@@ -163,17 +174,19 @@ function recordRecoveryReset(monitorState: GuestMonitorState, now: Instant): Gue
 /**
  * Reports whether to resume a VM that the watchdog has reset after a panic. QEMU leaves a VM that was not running in
  * `prelaunch` after a reset (`main_loop_should_exit` in system/runstate.c), and Proxmox's `vm_reset` sends no `cont`.
- * The attempts end with the boot grace period.
+ * The attempts end with the boot grace period. Those after an operator's order need no consent.
  */
 export function shouldResume(
   guest: GuestModel,
   { record, observations: { sample } }: GuestMonitorState,
-  policy: GuestRecoveryPolicy,
+  policy: GuestRecoveryPolicy | undefined,
   now: Instant,
 ): boolean {
   const resetAt = record.resets.at(-1)
-  if (record.run.needsResume !== true || resetAt === undefined || isExcludedFromRecovery(guest)) return false
-  return sample?.state === 'prelaunch' && sample.lock === undefined && elapsedMs(resetAt, now) < policy.bootGraceMs
+  if (record.run.needsResume !== true || resetAt === undefined) return false
+  if (sample?.state !== 'prelaunch' || sample.lock !== undefined) return false
+  if (record.resetOrderedAt !== undefined) return elapsedMs(resetAt, now) < ORDERED_BOOT_MS
+  return policy !== undefined && !isExcludedFromRecovery(guest) && elapsedMs(resetAt, now) < policy.bootGraceMs
 }
 
 /**

@@ -1,6 +1,6 @@
 import { formatCount, formatDurationText } from '../format.ts'
 import { DOWN_AFTER_MS, type RestartEvidence } from '../state/features/applications.ts'
-import type { RecordedReset, ResetEvidence } from '../state/features/guests.ts'
+import type { RecordedReset, ResetEvidence, ResetOrderEvidence } from '../state/features/guests.ts'
 import { DAY_MS, elapsedMs } from '../time.ts'
 import { hasPanicked, inactiveMs } from './activity.ts'
 import { MAX_DAILY_RESTARTS } from './applications/restart.ts'
@@ -28,7 +28,13 @@ function describeDeadApplications({ applications, recentRestarts, isOrdered }: R
   ]
 }
 
-function describeHang(evidence: ResetEvidence): string[] {
+function describeHang(evidence: ResetEvidence | ResetOrderEvidence): string[] {
+  if ('isOrdered' in evidence)
+    return [
+      'Order: an operator asked for this reset while the VM was reported as hung.',
+      'VM: it showed no sign of life when it was read again, and had no lock or task.',
+      'Cluster: it had quorum, the VM’s storage was active, and no other VM was hung.',
+    ]
   const { monitorState, policy, now } = evidence
   const { outageResets, resets } = monitorState.record
   const recentResets = resets.filter((at) => elapsedMs(at, now) < DAY_MS).length

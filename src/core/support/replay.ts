@@ -2,7 +2,9 @@ import { decide } from '../decide.ts'
 import { decideRestart } from '../guests/applications/restart.ts'
 import { findOrderHold } from '../guests/applications/restart-order.ts'
 import { decideRecovery, findGlobalResetBlocker } from '../guests/recover.ts'
+import { decideResetOrder } from '../guests/reset-order.ts'
 import { decideWithMultipleInstances } from '../pair/decide.ts'
+import type { RecordedReset } from '../state/features/guests.ts'
 import { EMPTY_SNAPSHOT } from '../state/initial.ts'
 import type { Input, State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
@@ -48,17 +50,21 @@ export function markIfNotReplayable(decision: RecordedDecision): RecordedDecisio
 
 function replayReset(state: State, input: Input | null): Outcome[] {
   if (input?.kind !== 'noted' || input.reset === undefined) return []
-  const { evidence, target } = input.reset
-  const findHold = 'applications' in evidence && evidence.isOrdered ? findOrderHold : findGlobalResetBlocker
-  const globalHold = findHold(state, target, evidence.now)
-  const decision =
-    'applications' in evidence ? decideRestart(evidence, globalHold) : decideRecovery(evidence, globalHold)
+  const { evidence } = input.reset
+  const decision = decideResetAgain(state, input.reset)
   const verb = 'applications' in evidence ? 'restarted' : 'reset'
   if (decision.action === 'reset' || decision.action === 'restart')
     return [toResetOutcome({ evidence }, `${input.guest} is being ${verb}.`)]
   if (!('hold' in decision)) return []
   const { code: heldBy, sentence } = decision.hold
   return [toResetOutcome({ evidence, heldBy }, `${input.guest} is not ${verb}. ${sentence}`)]
+}
+
+function decideResetAgain(state: State, { evidence, target }: RecordedReset) {
+  const findHold = 'isOrdered' in evidence && evidence.isOrdered ? findOrderHold : findGlobalResetBlocker
+  const globalHold = findHold(state, target, evidence.now)
+  if ('applications' in evidence) return decideRestart(evidence, globalHold)
+  return 'isOrdered' in evidence ? decideResetOrder(evidence, globalHold) : decideRecovery(evidence, globalHold)
 }
 
 function toKey(outcomes: readonly Outcome[]): string {

@@ -1,4 +1,3 @@
-import { toRecordKey } from '../../core/alert-catalog/names.ts'
 import { oldestMajorVersion, type ProxmoxFeature } from '../../core/audit/access/features.ts'
 import { hasPrivilegesOnGuest } from '../../core/audit/access/privileges.ts'
 import { isLockInUse } from '../../core/cluster/guest-locks.ts'
@@ -7,6 +6,7 @@ import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { isSampleDue, selectGuestsToPoll } from '../../core/guests/activity.ts'
 import { ROUND_INTERVAL_MS } from '../../core/guests/applications/schedule.ts'
+import { isReportedHung } from '../../core/guests/hang-report.ts'
 import { findSignWait } from '../../core/guests/life-signs.ts'
 import { wasResetInLastDay } from '../../core/guests/recover.ts'
 import {
@@ -17,6 +17,8 @@ import {
   recordQemuEvent,
 } from '../../core/guests/resets.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
+import type { GuestOrderPreview } from '../../ports/guest-orders.ts'
+import type { OrderResponse } from '../../ports/updates.ts'
 import { ApplicationChecker } from './applications/checker.ts'
 import { ApplicationRestarts } from './applications/restarts.ts'
 import { ApplicationTracker } from './applications/tracker.ts'
@@ -42,6 +44,7 @@ export class GuestMonitor {
   readonly #checker: ApplicationChecker
   readonly #signs: LifeSignWatcher
   #recovery: GuestRecovery
+  #lastTurn: Promise<unknown> = Promise.resolve()
   /**
    * The IDs of VMs whose watchdog device was detected during an operator command. They are tracked here because the
    * polled cluster data can take an hour to show a new device.
@@ -108,7 +111,28 @@ export class GuestMonitor {
     this.#recovery = new GuestRecovery(this.deps, this.guestStates)
   }
 
-  async poll(): Promise<void> {
+  previewReset(guest: GuestModel): Promise<GuestOrderPreview> {
+    return this.#runInTurn(() => this.#recovery.previewOrder(guest))
+  }
+
+  async orderReset(guest: GuestModel, by: string): Promise<OrderResponse> {
+    const response = await this.#runInTurn(() => this.#recovery.runOrder(guest, by))
+    this.guestStates.save()
+    return response
+  }
+
+  poll(): Promise<void> {
+    return this.#runInTurn(() => this.#pollVms())
+  }
+
+  /** Polls and orders take turns, because a sample that arrives after a newer one looks like a new QEMU process. */
+  #runInTurn<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#lastTurn.then(work)
+    this.#lastTurn = result.catch(() => {})
+    return result
+  }
+
+  async #pollVms(): Promise<void> {
     if (!this.isLeader) return
     const model = this.deps.model()
     this.#pruneRemovedGuests(model)
@@ -149,7 +173,7 @@ export class GuestMonitor {
   }
 
   #isReportedHung(id: string): boolean {
-    return this.deps.alerts()[toRecordKey('ProxmoxGuestHung', this.guestStates.keyOf(id))]?.raised?.holds === true
+    return isReportedHung(this.deps.alerts(), this.guestStates.keyOf(id))
   }
 
   #hasDevice({ id, watchdog }: GuestModel): boolean {

@@ -13,6 +13,7 @@ import { formatGuestName } from '../../core/format.ts'
 import { checkGuestOrder, type GuestOrder } from '../../core/guests/orders.ts'
 import { checkMounts, findUnreadiness } from '../../core/guests/start/readiness.ts'
 import { planGuestStart } from '../../core/guests/start/starter.ts'
+import { failure } from '../../core/result.ts'
 import { Draft } from '../../core/state/draft.ts'
 import type { StartAction } from '../../core/state/features/guest-repairs.ts'
 import type { Input, State } from '../../core/state/types.ts'
@@ -73,6 +74,24 @@ export class GuestOrderService implements GuestOrders {
     } finally {
       this.#busyGuests.delete(key)
     }
+  }
+
+  async previewReset(request: GuestOrderRequest): Promise<GuestOrderPreview> {
+    const found = this.#findVm(request)
+    return found.ok ? found.monitor.previewReset(found.guest) : { hold: found }
+  }
+
+  async reset(request: GuestOrderRequest & { readonly by: string }): Promise<OrderResponse> {
+    const found = this.#findVm(request)
+    return found.ok ? found.monitor.orderReset(found.guest, request.by) : found
+  }
+
+  #findVm({ cluster, guest: id }: GuestOrderRequest) {
+    const monitor = this.#deps.getMonitor(cluster)
+    if (monitor === undefined) return failure('no-such-cluster', `No Proxmox cluster named ${cluster} is configured.`)
+    const guest = monitor.deps.model().guests.find((each) => each.id === id && each.type === 'qemu')
+    if (guest === undefined) return failure('no-such-target', `Cluster ${cluster} has no VM ${id}.`)
+    return { ok: true, monitor, guest } as const
   }
 
   async #send(

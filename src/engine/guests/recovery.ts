@@ -1,5 +1,6 @@
 import type { AlertFacts } from '../../core/alert-catalog/built-in-types.ts'
-import { isAlert } from '../../core/alert-catalog/names.ts'
+import { isAlert, toRecordKey } from '../../core/alert-catalog/names.ts'
+import type { Permissions } from '../../core/audit/access/privileges.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Hold } from '../../core/codes.ts'
@@ -8,32 +9,63 @@ import {
   endOutageWithoutAgent,
   hasPanicked,
   inactiveMs,
+  isHalted,
   mayNeedReset,
   type ProbeReplies,
   recordAgentPing,
   recordProbeReplies,
   stalledMs,
 } from '../../core/guests/activity.ts'
+import { findOrderHold } from '../../core/guests/applications/restart-order.ts'
 import { pausedVmAdvice } from '../../core/guests/diagnosis.ts'
-import { findReportOnlyReason, isStallExplainedByCluster, shouldReportHang } from '../../core/guests/hang-report.ts'
+import {
+  adviseOnReset,
+  findReportOnlyReason,
+  isReportedHung,
+  isStallExplainedByCluster,
+  shouldReportHang,
+} from '../../core/guests/hang-report.ts'
 import { isSilentSinceReset } from '../../core/guests/life-signs.ts'
 import {
   collectResetEvidence,
   decideRecovery,
   isExcludedFromRecovery,
+  ORDERED_BOOT_MS,
   type RecoveryDecision,
   shouldResume,
 } from '../../core/guests/recover.ts'
 import { describeResetBasis } from '../../core/guests/reset-basis.ts'
+import {
+  collectResetOrderEvidence,
+  decideResetOrder,
+  isAgentAwaited,
+  isBootingAfterOrder,
+} from '../../core/guests/reset-order.ts'
+import { failure } from '../../core/result.ts'
+import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
 import type { GuestMonitorState, RecordedReset } from '../../core/state/features/guests.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
+import type { GuestOrderPreview } from '../../ports/guest-orders.ts'
+import type { OrderResponse } from '../../ports/updates.ts'
 import type { GuestMonitorDeps } from './deps.ts'
 import { runFinalCheck } from './final-check.ts'
 import { formatGuestWithNode, type GuestTracker } from './tracker.ts'
 
 type DecisionWithRecord = RecoveryDecision & { readonly reset: RecordedReset }
 
-/** Resets hung and panicked VMs when the core decides to, and raises an alert for those that stay hung. */
+const NOT_RECORDED = { code: 'store-unavailable', sentence: 'The reset could not be recorded on disk.' }
+
+function withRecord(decision: RecoveryDecision, reset: RecordedReset): DecisionWithRecord {
+  return { ...decision, reset: { ...reset, heldBy: decision.action === 'hold' ? decision.hold.code : undefined } }
+}
+
+function describeRefusal(guest: GuestModel, { code, sentence }: Hold): Hold {
+  return { code, sentence: `${formatGuestWithNode(guest)} cannot be reset now. ${sentence}` }
+}
+
+const toPurpose = ({ record }: GuestMonitorState) => (record.resetOrderedAt ? 'guest-order' : 'guest-recovery')
+
+/** Resets hung and panicked VMs when the core decides to or an operator orders it, and raises an alert for those that stay hung. */
 export class GuestRecovery {
   readonly #deps: GuestMonitorDeps
   readonly #tracks: GuestTracker
@@ -104,6 +136,82 @@ export class GuestRecovery {
       }
     }
     this.#resolveRecoveredAlerts(model)
+    for (const guest of model.guests) this.#followOrder(guest, model)
+  }
+
+  /** Runs the final check of an order, and sends nothing. */
+  async previewOrder(guest: GuestModel): Promise<GuestOrderPreview> {
+    const decision = await this.#checkOrder(guest)
+    return decision.action === 'hold' ? { hold: describeRefusal(guest, decision.hold) } : {}
+  }
+
+  async runOrder(guest: GuestModel, by: string): Promise<OrderResponse> {
+    const name = formatGuestWithNode(guest)
+    const decision = await this.#checkOrder(guest)
+    const refuse = (hold: Hold, reset?: RecordedReset) => {
+      const { code, sentence } = describeRefusal(guest, hold)
+      this.#tracks.report(guest, { code: 'guest-order-failed', sentence, reset })
+      return failure(code, sentence)
+    }
+    this.#tracks.report(guest, { code: 'guest-order', sentence: `${by} asked to reset ${name}.` })
+    if (decision.action === 'hold') return refuse(decision.hold, decision.reset)
+    const before = this.#tracks.getState(guest.id)
+    const result = await this.#reset(guest, decision)
+    if (result === undefined) return refuse(NOT_RECORDED)
+    if (result.outcome === 'failed') {
+      // No boot is awaited, so the operator can try again at once.
+      const { resetOrderedAt } = before.record
+      this.#tracks.update(guest, ({ record }) => ({ ...before, record: { ...record, resetOrderedAt } }))
+      return failure(result.code, `${name} could not be reset. ${result.sentence}`)
+    }
+    const progress = `The VM is being reset. You are needed only if it is not back within ${formatDurationText(ORDERED_BOOT_MS)}.`
+    this.#setHungAlert(guest.id, true, progress, { orderFailedMs: 0, ...this.#getAlertFacts(guest) })
+    return result.outcome === 'done'
+      ? { ok: true, code: 'reset', sentence: `${name} has been reset.` }
+      : failure('unclear', `It is not known whether ${name} was reset. ${result.sentence}`)
+  }
+
+  /** Reads the token's privileges and the VM again. A guest that is not reported as hung is not probed. */
+  async #checkOrder(guest: GuestModel): Promise<DecisionWithRecord> {
+    if (!this.#isReportedHung(guest)) return this.#decideOrder(guest, {})
+    const permissions = await this.#deps.watch.permissions(this.#deps.signal)
+    if (!permissions.ok) return this.#decideOrder(guest, { error: permissions.sentence })
+    const check = await this.#runFinalCheck(guest)
+    if (check?.ok) return this.#decideOrder(check.guest, { privileges: permissions.value })
+    return this.#decideOrder(guest, { error: check?.sentence ?? `It is no longer on ${guest.node}.` })
+  }
+
+  #decideOrder(guest: GuestModel, check: { privileges?: Permissions; error?: string }): DecisionWithRecord {
+    const { privileges, error } = check
+    const [model, state, now] = [this.#deps.model(), this.#deps.state(), this.#deps.clock.now()]
+    const collected = collectResetOrderEvidence({ guest, model, state, privileges, guestStates: this.#tracks.all, now })
+    const unread = error === undefined ? undefined : { code: 'last-look', sentence: error }
+    const evidence = { ...collected, blocker: collected.blocker ?? unread }
+    const target = this.#deps.toHoldTarget(guest, model)
+    return withRecord(decideResetOrder(evidence, findOrderHold(state, target, now)), { evidence, target })
+  }
+
+  /** Forgets an order once its VM is back. If it is not back in time, `orderFailedMs` makes its alert ring again. */
+  #followOrder(guest: GuestModel, model: ClusterModel): void {
+    const guestState = this.#tracks.getState(guest.id)
+    const { record } = guestState
+    if (record.resetOrderedAt === undefined) return
+    if (!this.#isReportedHung(guest))
+      return this.#tracks.update(guest, () => ({ ...guestState, record: { ...record, resetOrderedAt: undefined } }))
+    const facts = this.#getAlertFacts(guest)
+    const orderFailedMs = Math.round(record.resetOrderedAt.wallMs + ORDERED_BOOT_MS)
+    if (isBootingAfterOrder(record, model.at) || facts?.orderFailedMs === orderFailedMs) return
+    const sentence = `The reset of ${formatGuestWithNode(guest)} has not helped within ${formatDurationText(ORDERED_BOOT_MS)}. Open its console: it may be stuck in its boot. ${adviseOnReset(guest, model, guestState)}`
+    this.#tracks.report(guest, { code: 'guest-hung', sentence })
+    this.#setHungAlert(guest.id, true, sentence, { ...facts, orderFailedMs })
+  }
+
+  #getAlertFacts({ id }: GuestModel): AlertFacts | undefined {
+    return this.#deps.alerts()[toRecordKey('ProxmoxGuestHung', this.#tracks.keyOf(id))]?.raised?.facts
+  }
+
+  #isReportedHung({ id }: GuestModel): boolean {
+    return isReportedHung(this.#deps.alerts(), this.#tracks.keyOf(id))
   }
 
   /** Returns undefined while `guests.recover` is off. */
@@ -113,9 +221,7 @@ export class GuestRecovery {
     if (policy === undefined) return undefined
     const evidence = collectResetEvidence({ guest, model, policy, guestStates: this.#tracks.all, now: clock.now() })
     const target = toHoldTarget(guest, model)
-    const decision = decideRecovery(evidence, findGlobalHold(target))
-    const heldBy = decision.action === 'hold' ? decision.hold.code : undefined
-    return { ...decision, reset: { evidence, target, heldBy } }
+    return withRecord(decideRecovery(evidence, findGlobalHold(target)), { evidence, target })
   }
 
   #skipReset(guest: GuestModel, decision: DecisionWithRecord | undefined): void {
@@ -124,11 +230,10 @@ export class GuestRecovery {
     if (decision.action === 'hold') this.#reportBlockedReset(guest, decision.hold, decision.reset)
   }
 
-  /** Fetches the current state of the cluster and the VM, and resets the VM if a reset is still needed and allowed. */
-  async #resetAfterFinalCheck(guest: GuestModel): Promise<void> {
-    const check = await runFinalCheck(this.#deps, guest, {
+  #runFinalCheck(guest: GuestModel) {
+    return runFinalCheck(this.#deps, guest, {
       probe: async () => {
-        if (!hasPanicked(this.#tracks.getState(guest.id))) await this.checkLiveness(guest)
+        if (!isHalted(this.#tracks.getState(guest.id))) await this.checkLiveness(guest)
       },
       sample: async () => {
         const sample = await this.#deps.vms.sample(guest)
@@ -136,28 +241,35 @@ export class GuestRecovery {
         return sample
       },
     })
+  }
+
+  /** Fetches the current state of the cluster and the VM, and resets the VM if a reset is still needed and allowed. */
+  async #resetAfterFinalCheck(guest: GuestModel): Promise<void> {
+    const check = await this.#runFinalCheck(guest)
     if (check === undefined) return
     if (!check.ok) return this.#reportBlockedReset(guest, { code: 'last-look', sentence: check.sentence })
     const decision = this.#decide(check.guest, this.#deps.model())
-    return decision?.action === 'reset' ? this.#reset(guest, decision) : this.#skipReset(guest, decision)
+    if (decision?.action !== 'reset') return this.#skipReset(guest, decision)
+    const result = await this.#reset(guest, decision)
+    if (result === undefined) this.#reportBlockedReset(guest, NOT_RECORDED)
   }
 
   /**
    * Resets the VM, without retrying. A reset that fails or times out may still have taken effect, so it also counts
-   * against the daily reset limit.
+   * against the daily reset limit. Returns undefined, and sends nothing, if the reset cannot be recorded.
    */
-  async #reset(guest: GuestModel, { monitorState: stateWithReset, reset }: DecisionWithRecord): Promise<void> {
+  async #reset(
+    guest: GuestModel,
+    { monitorState: stateWithReset, reset }: DecisionWithRecord,
+  ): Promise<ActionResult | undefined> {
     const before = this.#tracks.getState(guest.id)
     const signs = this.#describeHang(guest)
-    if (!this.#saveResetAttempt(guest, before, stateWithReset)) {
-      return this.#reportBlockedReset(guest, {
-        code: 'store-unavailable',
-        sentence: 'The reset could not be recorded on disk.',
-      })
-    }
+    if (!this.#saveResetAttempt(guest, before, stateWithReset)) return undefined
+    const purpose = toPurpose(stateWithReset)
     const resetCountText = `This is reset number ${stateWithReset.record.resets.length} in the last 24 hours.`
     const probesText = hasPanicked(before) ? '' : ' It has also stopped responding to probes.'
-    const sentence = `${formatGuestWithNode(guest)} is hung and is being reset: ${signs}.${probesText} ${resetCountText}`
+    const reasonText = purpose === 'guest-order' ? ' An operator asked for this.' : probesText
+    const sentence = `${formatGuestWithNode(guest)} is hung and is being reset: ${signs}.${reasonText} ${resetCountText}`
     this.#tracks.report(guest, {
       code: 'guest-recovering',
       sentence,
@@ -165,22 +277,23 @@ export class GuestRecovery {
       reset,
     })
     this.#failedResumes.delete(guest.id)
-    const result = await this.#deps.runAction('guest-recovery', guest, { do: 'reset-vm' })
+    const result = await this.#deps.runAction(purpose, guest, { do: 'reset-vm' })
     if (result.outcome === 'done') {
       this.#tracks.update(guest, ({ record, observations }) => ({
         record: { ...record, counts: { ...record.counts, recovery: record.counts.recovery + 1 } },
         observations,
       }))
-      if (hasPanicked(before)) await this.#resume(guest)
-      return
+      if (isHalted(before)) await this.#resume(guest)
+      return result
     }
     const failureMessage = `The reset of ${formatGuestWithNode(guest)} failed or was not confirmed. ${result.sentence}`
     this.#tracks.report(guest, { code: 'guest-recovery-failed', sentence: failureMessage })
+    return result
   }
 
   #shouldResume(guest: GuestModel): boolean {
     const policy = this.#deps.recovery()
-    return policy !== undefined && shouldResume(guest, this.#tracks.getState(guest.id), policy, this.#deps.clock.now())
+    return shouldResume(guest, this.#tracks.getState(guest.id), policy, this.#deps.clock.now())
   }
 
   /** Reads the state of a VM again, and resumes the VM if its reset has left it halted. */
@@ -189,7 +302,7 @@ export class GuestRecovery {
     if (!sample.ok) return
     this.#tracks.applySample(guest, sample.value)
     if (!this.#shouldResume(guest)) return
-    const result = await this.#deps.runAction('guest-recovery', guest, { do: 'resume-vm' })
+    const result = await this.#deps.runAction(toPurpose(this.#tracks.getState(guest.id)), guest, { do: 'resume-vm' })
     if (result.outcome === 'done' || this.#failedResumes.has(guest.id)) return
     this.#failedResumes.add(guest.id)
     const sentence = `${formatGuestWithNode(guest)} was reset, but could not be resumed. ${result.sentence} If it stays frozen, run qm resume ${guest.vmid}.`
@@ -206,6 +319,7 @@ export class GuestRecovery {
 
   #describeHang({ id }: GuestModel): string {
     if (hasPanicked(this.#tracks.getState(id))) return 'QEMU reports that its kernel panicked'
+    if (isHalted(this.#tracks.getState(id))) return 'its watchdog device has paused it'
     const inactiveText = formatDurationText(inactiveMs(this.#tracks.getState(id), this.#deps.clock.now()))
     return `its guest agent is not responding and there has been no disk or network activity for ${inactiveText}`
   }
@@ -218,8 +332,7 @@ export class GuestRecovery {
     if (isStallExplainedByCluster(guest, model, sample?.lock) || isStallExplained(toHoldTarget(guest, model))) {
       this.#recordTime(guest, 'reportDeferredAt')
     } else if (shouldReportHang(this.#tracks.getState(guest.id))) {
-      const unlock = guest.lock === undefined ? '' : `qm unlock ${guest.vmid} && `
-      const advice = `Check its storage and its console. If it stays hung, run \`${unlock}qm reset ${guest.vmid}\` on ${guest.node}.`
+      const advice = `Check its storage and its console. ${adviseOnReset(guest, model, this.#tracks.getState(guest.id))}`
       const sentence = `${formatGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. ${reason.sentence} ${advice}`
       this.#raiseHungAlert(guest, reason.code, sentence)
     }
@@ -233,26 +346,26 @@ export class GuestRecovery {
   }
 
   #reportBlockedReset(guest: GuestModel, { code, sentence }: Hold, reset?: RecordedReset): void {
-    const advice = hasPanicked(this.#tracks.getState(guest.id))
-      ? ` To restart it, run \`qm reset ${guest.vmid} && qm resume ${guest.vmid}\`.`
-      : ''
+    const advice = adviseOnReset(guest, this.#deps.model(), this.#tracks.getState(guest.id))
     this.#raiseHungAlert(
       guest,
       code,
-      `${formatGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. It will not be reset. ${sentence}${advice} (Reason code: ${code})`,
+      `${formatGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. It will not be reset. ${sentence} ${advice} (Reason code: ${code})`,
       reset,
     )
   }
 
   #raiseHungAlert(guest: GuestModel, code: string, sentence: string, reset?: RecordedReset): void {
     if (this.#reportedReasons.get(guest.id)?.code === code) return
+    // The alert is open, and `#followOrder` reports what becomes of the order.
+    if (this.#tracks.getState(guest.id).record.resetOrderedAt !== undefined) return
     this.#reportedReasons.set(guest.id, { code, reportedAt: this.#deps.clock.now() })
     const facts =
       reset?.heldBy === 'dry-run' ? { spared: [formatGuestName(guest)], basis: describeResetBasis(reset) } : undefined
     this.#tracks.report(guest, { code: 'guest-hung', sentence, facts, reset })
     const now = this.#deps.clock.now()
     const outageMs = Math.round(now.wallMs - stalledMs(this.#tracks.getState(guest.id), now))
-    this.#setHungAlert(guest.id, true, sentence, { guestTitle: formatGuestName(guest), outageMs })
+    this.#setHungAlert(guest.id, true, sentence, { guestTitle: formatGuestName(guest), outageMs, orderFailedMs: 0 })
   }
 
   /**
@@ -288,6 +401,7 @@ export class GuestRecovery {
     if (isSilenced(guest) && !this.#hasResetConsent(guest)) return true
     // A boot that gets stuck reads from the disk too.
     if (isSilentSinceReset(record) && record.signs?.kinds.includes('agent')) return false
+    if (isAgentAwaited({ record, observations })) return false
     const since = this.#reportedReasons.get(id)?.reportedAt
     return (
       observations.lastAliveAt !== undefined && (since === undefined || elapsedMs(since, observations.lastAliveAt) > 0)

@@ -4,12 +4,15 @@ import type { GuestModel } from '../../core/cluster/model-types.ts'
 import type { Task } from '../../core/cluster/types.ts'
 import { formatCount, formatDurationText, formatGuestName, stripFinalPeriod } from '../../core/format.ts'
 import { predictComeback } from '../../core/guests/comeback.ts'
+import { ORDERED_BOOT_MS } from '../../core/guests/recover.ts'
+import { getEffectiveMode } from '../../core/state/initial.ts'
 import { createGuestEventFilter } from '../../core/state/released-text.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { checkCurrentClusters, currentClusters, findClusterByName, getCheckContext } from '../views/cluster-models.ts'
 import { buildGuestRows } from '../views/guest-rows.ts'
 import { mapDefined, toIsoTimestamp } from '../views/timestamps.ts'
 import { createApplicationRowBuilder } from './application-rows.ts'
+import { describeMuting } from './guest-muting.ts'
 import type { PreviewDetails } from './preview-order.ts'
 
 /** How many recent events are searched for those of a guest. The store has no index by guest. */
@@ -42,6 +45,7 @@ export async function loadGuestDetails(daemon: Daemon, id: string): Promise<Gues
   const events = listGuestEvents(daemon, id, await daemon.events({ limit: MAX_SEARCHED_EVENTS }))
   return {
     ...row,
+    muting: describeMuting(daemon, found),
     applications: createApplicationRowBuilder(daemon, found.model)(found.guest),
     comeback: predictComeback(daemon.state(), getCheckContext(found.model), found.guest),
     facts: listGuestFacts(found.guest),
@@ -115,10 +119,11 @@ function describeTask({ type, node, user, startS, status }: Task): TimelineRow {
   return { at: toIsoTimestamp(startS * 1000), tone: hasFailed ? 'warning' : 'unknown', sentence }
 }
 
+const NO_CLUSTER = { will: [], refused: { code: 'no-such-cluster', sentence: 'No Proxmox cluster is configured.' } }
+
 export async function previewGuestAction(daemon: Daemon, action: Omit<GuestAction, 'name'>): Promise<PreviewDetails> {
   const orders = daemon.guestOrderService?.()
-  if (orders === undefined)
-    return { will: [], refused: { code: 'no-such-cluster', sentence: 'No Proxmox cluster is configured.' } }
+  if (orders === undefined) return NO_CLUSTER
   const isStart = action.order === 'start-guest'
   const { hold: refusal, warning } = await orders.preview(isStart ? 'start' : 'resume', action)
   const guest = findClusterByName(daemon, action.cluster)?.model.guests.find(({ id }) => id === action.guest)
@@ -131,5 +136,26 @@ export async function previewGuestAction(daemon: Daemon, action: Omit<GuestActio
     against: [pauseWarning, warning].filter((text) => text !== undefined),
     refused,
     facts: [guest.name, guest.node, guest.row.status],
+  }
+}
+
+export async function previewReset(daemon: Daemon, action: Omit<GuestAction, 'name'>): Promise<PreviewDetails> {
+  const preview = await daemon.guestOrderService?.()?.previewReset(action)
+  if (preview === undefined) return NO_CLUSTER
+  const refused = preview.hold && { code: preview.hold.code, sentence: preview.hold.sentence }
+  const guest = findGuests(daemon, `${action.cluster}/${action.guest}`)[0]?.guest
+  if (guest === undefined) return { will: [], refused }
+  const isDryRun = getEffectiveMode(daemon.state()) === 'dry-run'
+  return {
+    will: [
+      `${formatGuestName(guest)} will be reset on ${guest.node}, without a shutdown.`,
+      `It will have ${formatDurationText(ORDERED_BOOT_MS)} to come back.`,
+    ],
+    against: [
+      'Unsaved data in the VM will be lost.',
+      ...(isDryRun ? ['Dry-run mode only blocks automatic actions. If you confirm, the VM will really be reset.'] : []),
+    ],
+    refused,
+    facts: [guest.name, guest.node],
   }
 }

@@ -34,7 +34,8 @@ import {
   previewRestartCancellation,
   previewRestartConsents,
 } from './applications.ts'
-import { previewGuestAction } from './guests.ts'
+import { previewMute } from './guest-muting.ts'
+import { findGuests, previewGuestAction, previewReset } from './guests.ts'
 import { type PreviewDetails, previewOrder } from './preview-order.ts'
 import { previewUpdate } from './updates.ts'
 
@@ -54,7 +55,10 @@ const actionSchema = z.discriminatedUnion('order', [
   UPDATE_REQUEST_SCHEMAS.resume.extend({ order: z.literal('resume-update') }),
   UPDATE_REQUEST_SCHEMAS.abort.extend({ order: z.literal('abort-update') }),
   drainRequest.omit({ forMs: true }).extend({ order: z.literal('drain') }),
-  guestOrderRequest.extend({ order: z.enum(['start-guest', 'resume-guest']), name: z.string().optional() }),
+  guestOrderRequest.extend({
+    order: z.enum(['start-guest', 'resume-guest', 'reset-guest']),
+    name: z.string().optional(),
+  }),
   guestOrderRequest.extend({ order: z.literal('restart-guest'), name: z.string().optional() }),
   acknowledgeRequest.extend({ order: z.literal('acknowledge'), id: rowIdSchema }),
   acknowledgeRequest.extend({ order: z.literal('cancel-restart'), id: rowIdSchema, name: z.string().optional() }),
@@ -62,6 +66,7 @@ const actionSchema = z.discriminatedUnion('order', [
   z.strictObject({ order: z.literal('confirm-applications'), by: callerSchema }),
   restartConsentRequest.extend({ order: z.literal('allow-restarts') }),
   silenceRequest.extend({ order: z.literal('silence') }),
+  silenceRequest.extend({ order: z.literal('mute-guest'), id: singleLineString(512), name: z.string().optional() }),
   acknowledgeRequest.extend({
     order: z.literal('ignore'),
     id: rowIdSchema.or(riskIdSchema),
@@ -100,6 +105,11 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
       return ['acknowledge', previewAcknowledge(daemon, action.id)]
     case 'silence':
       return ['silence', previewSilence(daemon, action.matchers, action.forMs)]
+    case 'mute-guest': {
+      const [found] = findGuests(daemon, action.id)
+      if (found === undefined) return ['silence', refusedPreview('not-found', `There is no guest ${action.id}.`)]
+      return ['silence', previewMute(daemon, found, action)]
+    }
     case 'ignore':
       return [
         'ignore',
@@ -130,6 +140,8 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
       return ['startGuest', await previewGuestAction(daemon, action)]
     case 'resume-guest':
       return ['resumeGuest', await previewGuestAction(daemon, action)]
+    case 'reset-guest':
+      return ['resetGuest', await previewReset(daemon, action)]
     case 'restart-guest':
       return ['restartGuest', await previewRestart(daemon, action)]
     case 'choose-application':

@@ -5,7 +5,9 @@ import { listFileSystems } from '../../core/checks/guests/container-disks.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { formatGuestName } from '../../core/format.ts'
 import { findApplicableGuestOrder } from '../../core/guests/orders.ts'
+import { isResetOffered } from '../../core/guests/reset-order.ts'
 import { memoizeByIdentity } from '../../core/state/memoize.ts'
+import type { State } from '../../core/state/types.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { getCheckContext, getGuestRuns } from './cluster-models.ts'
 import { createGuestStateReader } from './guest-state.ts'
@@ -47,17 +49,14 @@ export function buildGuestRows(daemon: Daemon, model: ClusterModel, guests: read
       diskRatio: fullest && Math.floor(fullest.usedRatio * 100) / 100,
       ha: guest.ha?.state,
       ...backups.get(id),
-      action: getGuestAction(guest, model),
+      action: getGuestAction(guest, model, daemon.state()),
     }
   })
 }
 
 /** Returns the action that the page offers for a guest, if any. */
-export function getGuestAction(guest: GuestModel, model: ClusterModel): GuestAction | undefined {
-  return mapDefined(findApplicableGuestOrder(guest, getGuestRuns(model)), (order) => ({
-    order: `${order}-guest`,
-    cluster: model.cluster,
-    guest: guest.id,
-    name: formatGuestName(guest),
-  }))
+export function getGuestAction(guest: GuestModel, model: ClusterModel, state: State): GuestAction | undefined {
+  const mayReset = guest.running && isResetOffered(state, `${model.cluster}/${guest.id}`, model.at)
+  const order = findApplicableGuestOrder(guest, getGuestRuns(model)) ?? (mayReset ? 'reset' : undefined)
+  return order && { order: `${order}-guest`, cluster: model.cluster, guest: guest.id, name: formatGuestName(guest) }
 }

@@ -31,7 +31,7 @@ export async function assessSite(
   alerts: readonly AlertRow[] = [],
 ) {
   const models = clusters.map(({ model }) => model)
-  const problems = buildProblemRows(status, models, alerts, daemon.now())
+  const problems = buildProblemRows(status, models, alerts, daemon.state(), daemon.now())
   const guests = (await mapInSteps(models, (model) => assessGuests(daemon, model, problems))).flat()
   return { headline: buildHeadline({ status, models, guests }, problems), problems, guests }
 }

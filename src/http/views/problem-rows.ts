@@ -12,6 +12,7 @@ import { stripFinalPeriod } from '../../core/format.ts'
 import type { AdvisedOrder } from '../../core/guards/advice.ts'
 import { stripTitlePrefix } from '../../core/problems/format.ts'
 import { isApplicationAlert } from '../../core/problems/grouping/correlation-rules.ts'
+import type { State } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
 import { getGuestAction } from './guest-rows.ts'
 import { compareByTone, toStableTimestamp } from './row-values.ts'
@@ -24,6 +25,7 @@ export function buildProblemRows(
   status: Status,
   models: readonly ClusterModel[],
   alerts: readonly AlertRow[],
+  state: State,
   now: Instant,
 ): ProblemRow[] {
   // That its node is offline would only repeat the title of a failed host.
@@ -53,8 +55,8 @@ export function buildProblemRows(
       alerts: problem.alerts,
       name: runbook ?? alert?.name,
       alert: alert && { id: alert.id, matchers: alert.matchers, ignorable: isShared ? undefined : alert.ignorable },
-      remedy: order === undefined ? findRemedy(problem, status, models) : toAction(order),
-      guestActions: listGuestActions(problem, models),
+      remedy: order === undefined ? findRemedy(problem, status, models, state) : toAction(order),
+      guestActions: listGuestActions(problem, models, state),
       ...collectApplicationActions(problem, alerts),
     }
   })
@@ -74,11 +76,11 @@ export function buildProblemLink(
 /** Any further guests have their buttons in the list of guests. */
 const MAX_GUEST_ACTIONS = 30
 
-function listGuestActions(problem: Problem, models: readonly ClusterModel[]): ProblemRow['guestActions'] {
+function listGuestActions(problem: Problem, models: readonly ClusterModel[], state: State): ProblemRow['guestActions'] {
   const actions = problem.downGuests?.flatMap((key) => {
     const model = models.find(({ cluster }) => key.startsWith(`${cluster}/`))
     const guest = model && indexGuestsById(model.guests).get(key.slice(model.cluster.length + 1))
-    return model && guest && guest.id !== problem.guest ? (getGuestAction(guest, model) ?? []) : []
+    return model && guest && guest.id !== problem.guest ? (getGuestAction(guest, model, state) ?? []) : []
   })
   return actions?.slice(0, MAX_GUEST_ACTIONS)
 }
@@ -120,13 +122,18 @@ function toAction({ kind, target }: AdvisedOrder): Action {
   return { order: 'switch', target, reason: DEFAULT_REASON, goal: kind === 'turn-on' ? 'on' : 'cycle' }
 }
 
-function findRemedy(problem: Problem, status: Status, models: readonly ClusterModel[]): Action | undefined {
+function findRemedy(
+  problem: Problem,
+  status: Status,
+  models: readonly ClusterModel[],
+  state: State,
+): Action | undefined {
   const { cluster = '', host } = problem
   const request = findProblemRequest(problem, status.requests)
   if (request !== undefined) return getReleaseAction(request)
   const model = models.find((candidate) => candidate.cluster === cluster)
   const guest = model?.guests.find(({ id }) => id === problem.guest)
-  if (model && guest) return getGuestAction(guest, model)
+  if (model && guest) return getGuestAction(guest, model, state)
   const isLockedOut = problem.kind === 'host' && status.hosts.some(({ name, lockout }) => name === host && lockout)
   return isLockedOut && host !== undefined ? { order: 'clear-lockout', host } : undefined
 }

@@ -48,6 +48,10 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
       return ['Resume', `Resume ${action.name}`]
     case 'restart-guest':
       return ['Restart guest', `Restart ${action.name}`]
+    case 'reset-guest':
+      return ['Reset VM', `Reset ${action.name}`]
+    case 'mute-guest':
+      return ['Mute', `Mute ${action.name}`]
     case 'choose-application':
       return choiceLabels(action)
     case 'confirm-applications':
@@ -127,7 +131,7 @@ export function isDangerous(action: Action): boolean {
   if (action.order === 'abort-update') return action.force === true
   return action.order === 'switch'
     ? action.goal !== 'on'
-    : action.order === 'disarm' || action.order === 'force-shutdown'
+    : action.order === 'disarm' || action.order === 'force-shutdown' || action.order === 'reset-guest'
 }
 
 /** The field of each action that holds the user's free-text note. */
@@ -139,5 +143,6 @@ export const NOTE_FIELD_BY_ACTION: Partial<Record<Action['order'], 'reason' | 'c
   disarm: 'reason',
   acknowledge: 'comment',
   silence: 'comment',
+  'mute-guest': 'comment',
   ignore: 'comment',
 }

@@ -13,6 +13,11 @@ const DURATION_OPTIONS: SelectOptions<number> = [
   [24 * HOUR_MS, '1 day'],
   [168 * HOUR_MS, '1 week'],
 ]
+const MUTE_OPTIONS: SelectOptions<number> = [
+  [HOUR_MS, '1 hour'],
+  [24 * HOUR_MS, '1 day'],
+  [168 * HOUR_MS, '1 week'],
+]
 const DELAY_OPTIONS: SelectOptions<number> = [5, 10, 15, 30, 60].map((minutes) => [
   minutes * 60_000,
   `${minutes} minutes`,
@@ -99,11 +104,12 @@ export function ActionOptions({ action, onChange, refusalCode }: Props) {
       )
     case 'maintenance':
     case 'silence':
+    case 'mute-guest':
       return (
         <SelectField
           label="Duration"
           value={action.forMs}
-          options={DURATION_OPTIONS}
+          options={action.order === 'mute-guest' ? MUTE_OPTIONS : DURATION_OPTIONS}
           onChange={(forMs) => onChange({ ...action, forMs })}
         />
       )

@@ -8,7 +8,7 @@ export function labelGuest({ title, cluster }: GuestApplicationRows): string {
   return (liveOverview.value.overview?.clusters.length ?? 0) > 1 ? `${title} in ${cluster}` : title
 }
 
-/** Has a checkbox for each guest whose restarts could be allowed. */
+/** Has a checkbox for each guest whose restarts could be allowed, and one for all of them. */
 export function RestartConsents({
   action,
   onChange,
@@ -29,9 +29,24 @@ export function RestartConsents({
       />
     )
   }
+  const renderList = (views: readonly GuestApplicationRows[]) => {
+    const all = views.map(({ cluster, guest }) => ({ cluster, guest }))
+    return (
+      <div class="tight">
+        {all.length > 1 && (
+          <Checkbox
+            label={<b>Select all</b>}
+            value={action.guests.length === all.length}
+            onChange={(isTicked) => onChange({ ...action, guests: isTicked ? all : [] })}
+          />
+        )}
+        {views.map(renderCheckbox)}
+      </div>
+    )
+  }
   return (
     <FetchedContent state={state}>
-      {({ guests }) => <div class="tight">{guests.filter((view) => view.isConsentOffered).map(renderCheckbox)}</div>}
+      {({ guests }) => renderList(guests.filter((view) => view.isConsentOffered))}
     </FetchedContent>
   )
 }

@@ -13,6 +13,7 @@ import { SentenceTimeline } from '../parts/timeline.tsx'
 import { Badge } from '../parts/tone.tsx'
 import { GuestApplications } from './guest-applications.tsx'
 import { GuestComeback } from './guest-comeback.tsx'
+import { GuestSilences, MuteButton } from './guest-muting.tsx'
 
 /** The detail screen of a guest. `id` is its number, or has the form `CLUSTER/qemu/100`. */
 export function GuestScreen({ id, overview }: { id: string; overview: Overview }) {
@@ -47,6 +48,7 @@ function GuestDetailsView({ guest, overview }: { guest: GuestDetails; overview: 
         <div class="row">
           <ProxmoxLink overview={overview} cluster={cluster} resource={target} />
           {action && <ActionButton action={action} />}
+          <MuteButton guest={guest} />
         </div>
       </div>
       <div class="columns">
@@ -61,6 +63,7 @@ function GuestDetailsView({ guest, overview }: { guest: GuestDetails; overview: 
           </Card>
         </div>
         <div class="first stack">
+          <GuestSilences guest={guest} overview={overview} />
           {guest.applications && <GuestApplications view={guest.applications} overview={overview} />}
           {guest.comeback && <GuestComeback {...guest.comeback} />}
           <Card title="Details">

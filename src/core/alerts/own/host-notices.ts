@@ -125,7 +125,7 @@ export const HOST_NOTICES = {
   ProxmoxGuestReset: notice({
     severity: 'warning',
     about: 'guest',
-    means: 'A VM’s watchdog timer expired, or a hung VM is being reset by `guests.recover`.',
+    means: 'A VM’s watchdog timer expired, or a hung VM is being reset by `guests.recover` or an operator.',
     events: ['guest-watchdog-expired', 'guest-reset-probable', 'guest-recovering', 'guest-recovery-failed'],
     summary: firstClause,
   }),

@@ -146,6 +146,7 @@ function hasResetHelped(attempt: Attempt): boolean {
   const record = site.state.guestRecords[event.facts?.guest ?? '']
   const hasShownLife = record?.signs !== undefined && !isSilentSinceReset(record)
   return (
+    !wasOrdered(attempt, MINUTE_MS) &&
     site.now.wallMs - event.at.wallMs >= (hasShownLife ? RELAPSE_MS : VERDICT_MS) &&
     !isFollowedByEvent(attempt, ['guest-recovering', 'guest-recovery-failed'], VERDICT_MS) &&
     !isFollowedByAlert(attempt, ['PveGuestStuck', 'ProxmoxGuestHung'], VERDICT_MS) &&

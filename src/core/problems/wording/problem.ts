@@ -102,7 +102,7 @@ function listDownGuests({ cluster, effects = [] }: Cause, members: readonly Prob
       downGuests.map((id) => `${cluster}/${id}`),
     ),
     ...members.flatMap(({ alert: { name, labels } }) =>
-      GUEST_DOWN_ALERTS.includes(name) ? `${labels.cluster}/${labels.guest}` : [],
+      GUEST_DOWN_ALERTS.includes(name) || name === 'ProxmoxGuestHung' ? `${labels.cluster}/${labels.guest}` : [],
     ),
   ])
   return keys.size === 0 ? undefined : [...keys]

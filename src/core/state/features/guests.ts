@@ -218,9 +218,15 @@ export type ResetEvidence = {
   readonly now: Instant
 }
 
+/** The facts from which an operator's order to reset a VM is decided. */
+export type ResetOrderEvidence = Pick<ResetEvidence, 'monitorState' | 'now'> & {
+  readonly isOrdered: true
+  readonly blocker?: Hold
+}
+
 /** A decision about a reset or a restart, as a support file needs it for a replay. */
 export type RecordedReset = {
-  readonly evidence: ResetEvidence | RestartEvidence
+  readonly evidence: ResetEvidence | ResetOrderEvidence | RestartEvidence
   /** The `HoldTarget` for which the holds of the site were looked up. */
   readonly target: {
     readonly node?: string

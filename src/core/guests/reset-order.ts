@@ -1,0 +1,100 @@
+import type { Permissions } from '../audit/access/privileges.ts'
+import type { GuestModel } from '../cluster/model-types.ts'
+import type { Hold } from '../codes.ts'
+import {
+  type GuestMonitorState,
+  type GuestRecord,
+  INITIAL_GUEST_MONITOR_STATE,
+  type ResetOrderEvidence,
+} from '../state/features/guests.ts'
+import type { State } from '../state/types.ts'
+import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
+import { isHalted, stalledMs } from './activity.ts'
+import { checkOwnGuest, checkPrivilege } from './applications/restart-evidence.ts'
+import { checkConsole } from './applications/restart-order.ts'
+import { isReportedHung, REPORT_AFTER_MS } from './hang-report.ts'
+import {
+  findClusterResetBlocker,
+  findMultipleHungGuestsBlocker,
+  ORDERED_BOOT_MS,
+  type RecoveryContext,
+  type RecoveryDecision,
+  recordReset,
+} from './recover.ts'
+
+// An operator may order the reset of a VM that has been reported as hung. That needs neither consent nor earlier
+// probes, and no limit refuses it.
+
+type OrderContext = Omit<RecoveryContext, 'policy'> & { readonly state: State; readonly privileges?: Permissions }
+
+const NOT_HUNG = { code: 'wrong-state', sentence: 'It is not reported as hung.' }
+
+export function collectResetOrderEvidence(context: OrderContext): ResetOrderEvidence {
+  const { guest, model, state, privileges, now } = context
+  const monitorState = context.guestStates.get(guest.id) ?? INITIAL_GUEST_MONITOR_STATE
+  const blocker =
+    checkOwnGuest(guest, model.cluster, state) ??
+    (isReportedHung(state.alerts, `${model.cluster}/${guest.id}`) ? undefined : NOT_HUNG) ??
+    checkResetPrivilege(guest, privileges) ??
+    checkConsole(guest) ??
+    findClusterResetBlocker(guest, model, guest.lock ?? monitorState.observations.sample?.lock) ??
+    // Without `guests.recover` an idle VM is not pinged, so only its page faults tell it from a hung one.
+    findMultipleHungGuestsBlocker(context, REPORT_AFTER_MS, stalledMs)
+  return { isOrdered: true, monitorState, blocker, now }
+}
+
+/** `setup` has created this role for every token that may ping agents, and so report a hang. */
+function checkResetPrivilege(guest: GuestModel, privileges: Permissions | undefined): Hold | undefined {
+  if (checkPrivilege(guest, { privileges }) === undefined) return undefined
+  const command = 'pveum role modify ProxmoxWatchdogGuests --append 1 --privs VM.PowerMgmt'
+  return {
+    code: 'privilege',
+    sentence: `The API token lacks VM.PowerMgmt. To grant it, run \`${command}\` on ${guest.node}. If you made the token’s role yourself, name that one.`,
+  }
+}
+
+/** `globalHold` is the result of `findOrderHold`. */
+export function decideResetOrder(evidence: ResetOrderEvidence, globalHold: Hold | undefined): RecoveryDecision {
+  const { monitorState, blocker, now } = evidence
+  const hold = globalHold ?? checkEarlierOrder(evidence) ?? blocker ?? checkStillHung(evidence)
+  if (hold !== undefined) return { action: 'hold', monitorState, hold }
+  const { record, observations } = recordReset(monitorState, now)
+  return {
+    action: 'reset',
+    monitorState: {
+      record: { ...record, resetOrderedAt: now },
+      // An agent that counts as lost is asked every minute.
+      observations: { ...observations, agentLostAt: now, healthySince: undefined },
+    },
+  }
+}
+
+function checkEarlierOrder({ monitorState, now }: ResetOrderEvidence): Hold | undefined {
+  if (!isBootingAfterOrder(monitorState.record, now)) return undefined
+  return { code: 'in-progress', sentence: 'It has just been reset, and is being given time to boot.' }
+}
+
+function checkStillHung({ monitorState, now }: ResetOrderEvidence): Hold | undefined {
+  if (isHalted(monitorState)) return undefined
+  const { sample, misses = 0 } = monitorState.observations
+  if (sample?.state !== 'running')
+    return { code: 'wrong-state', sentence: `Its state is ${sample?.state ?? 'not known'}. Look at it in Proxmox.` }
+  if (stalledMs(monitorState, now) < MINUTE_MS)
+    return { code: 'alive', sentence: 'It has shown life in the last minute, or has not been watched for that long.' }
+  return misses > 0 ? undefined : { code: 'last-look', sentence: 'Its guest agent could not be asked.' }
+}
+
+export function isBootingAfterOrder(record: GuestRecord | undefined, now: Instant): boolean {
+  return record?.resetOrderedAt !== undefined && Math.abs(elapsedMs(record.resetOrderedAt, now)) < ORDERED_BOOT_MS
+}
+
+/** Reports whether the agent of a VM has yet to answer after an ordered reset, even one that Proxmox has not confirmed. */
+export function isAgentAwaited({ record, observations }: GuestMonitorState): boolean {
+  if (record.resetOrderedAt === undefined) return false
+  return record.run.agentAnswered === true && observations.healthySince === undefined
+}
+
+/** `key` has the form `CLUSTER/qemu/100`. `decideResetOrder` may still refuse the reset. */
+export function isResetOffered(state: State, key: string, now: Instant): boolean {
+  return isReportedHung(state.alerts, key) && !isBootingAfterOrder(state.guestRecords[key], now)
+}

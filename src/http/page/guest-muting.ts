@@ -1,0 +1,77 @@
+import { MAX_ALERTS } from '../../api/alerts.ts'
+import { buildSilenceMatchers, type GuestDetails, type MuteAction } from '../../api/page.ts'
+import { matchesAll } from '../../core/alerts/routing/matchers.ts'
+import { describeMatchingAlerts, isIgnoreRule, parseSilences } from '../../core/alerts/routing/muting.ts'
+import { FEATURES } from '../../core/audit/access/features.ts'
+import { isManagedByHa } from '../../core/cluster/guest-state.ts'
+import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
+import { formatDurationText, formatGuestName, formatList } from '../../core/format.ts'
+import { isExcludedFromRecovery } from '../../core/guests/recover.ts'
+import { getEffectiveMode } from '../../core/state/initial.ts'
+import type { State } from '../../core/state/types.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { getCheckContext } from '../views/cluster-models.ts'
+import type { PreviewDetails } from './preview-order.ts'
+
+// "Mute" on a guest's screen creates an ordinary silence. This file says what that silence matches, and what it changes.
+
+type Subject = { readonly model: ClusterModel; readonly guest: GuestModel }
+
+export function describeMuting({ alerting }: Daemon, { model: { cluster }, guest }: Subject): GuestDetails['muting'] {
+  const silences = parseSilences(alerting?.silences().filter((silence) => !isIgnoreRule(silence)) ?? [])
+    .filter(({ matchers }) => matchers.some(({ label }) => label === 'guest'))
+    .filter(({ matchers }) => matchers.every(({ label }) => label === 'guest' || label === 'cluster'))
+    .filter(({ matchers }) => matchesAll(matchers, { cluster, guest: guest.id }))
+  return {
+    // The alerts of a Backup Server name a guest by its number alone.
+    matchers: [...buildSilenceMatchers({ cluster }), `guest=~"${guest.id}|${guest.vmid}"`],
+    silenceIds: silences.map(({ silence }) => silence.id),
+  }
+}
+
+export function previewMute(
+  daemon: Daemon,
+  subject: Subject,
+  { matchers, forMs }: Pick<MuteAction, 'matchers' | 'forMs'>,
+): PreviewDetails {
+  const { guest } = subject
+  const firing = daemon.alerting?.list({ status: 'firing', limit: MAX_ALERTS }) ?? []
+  const { ids, sentence } = describeMatchingAlerts(matchers, firing, firing.length === MAX_ALERTS)
+  const against = listWarnings(daemon.state(), subject)
+  return {
+    will: [
+      `For ${formatDurationText(forMs)}, no alert about ${formatGuestName(guest)} or its applications will be sent.`,
+      ...(ids.length > 0 ? [sentence] : []),
+      'The failure of a node, a host or a storage will still be reported, and may name this guest.',
+      describeRepairs(daemon.state(), subject),
+    ],
+    against,
+    facts: [ids, against],
+  }
+}
+
+function describeRepairs(state: State, { model, guest }: Subject): string {
+  const { optionalFeatures, predictRepair } = getCheckContext(model).evidence
+  const isRepaired = (cause: 'oom' | 'boot-start') =>
+    ['expected', 'held'].includes(predictRepair?.(guest, cause).kind ?? '')
+  const mayReset = guest.type === 'qemu' && getEffectiveMode(state) === 'act' && !isExcludedFromRecovery(guest)
+  const repairs = [
+    isRepaired('oom') && 'a start after a failure',
+    guest.onboot && isRepaired('boot-start') && 'a retry if its start at boot fails',
+    mayReset && optionalFeatures?.includes(FEATURES['guest-recover']) && 'a reset if it hangs',
+    guest.watchdog !== undefined && 'the action of its watchdog device',
+    isManagedByHa(guest) && 'a restart by HA',
+  ].filter((repair) => typeof repair === 'string')
+  if (repairs.length === 0) return 'Muting stops no start or reset, but at present this guest would get neither.'
+  return `These repairs go on: ${formatList(repairs)}.`
+}
+
+function listWarnings(state: State, { model, guest }: Subject): string[] {
+  const { mayRestart, restart } = getCheckContext(model).evidence.applications?.describe(guest) ?? {}
+  return [
+    restart?.stage === 'announced' && 'The restart that has been announced will be cancelled.',
+    mayRestart &&
+      'An application that dies meanwhile will not restart the guest, because you could not be warned first.',
+    state.policy.updates !== undefined && 'Its alerts will not hold back an update of the hosts.',
+  ].filter((warning) => typeof warning === 'string')
+}

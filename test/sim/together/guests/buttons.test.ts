@@ -1,0 +1,140 @@
+import { assert, expect, test } from 'vitest'
+import { parseSupportFile } from '../../../../src/api/support-file.ts'
+import { Recorder } from '../../../../src/app/support/recorder.ts'
+import { replayDecision } from '../../../../src/core/support/replay.ts'
+import { createSocketApp } from '../../../../src/http/apps.ts'
+import { createMetrics } from '../../../../src/http/metrics/metrics.ts'
+import { loadGuestDetails } from '../../../../src/http/page/guests.ts'
+import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
+import { loadPastProblems } from '../../../../src/http/page/past-problems.ts'
+import { buildPreview } from '../../../../src/http/page/preview.ts'
+import { getGuestSystem } from '../../../../src/lab/world/cluster/guest-system.ts'
+import { RecordingFolder } from '../../../../src/store/recordings.ts'
+import { deepTest } from '../../../support/sampling.ts'
+import { Audience } from '../../problems/audience.ts'
+import { MINUTE } from '../../setup.ts'
+import { CHECKED, open } from '../applications/night.ts'
+import { countWords, MAX_RING_WORDS } from '../sites/arrivals.ts'
+
+const RESTARTED = { guests: [{ ...CHECKED, restart: true }] }
+
+async function openWithPage(applications = {}, options = {}) {
+  const audience = new Audience()
+  const night = await open(applications, { ...options, audience })
+  const { site, wait, daemon } = night
+  await wait(5)
+  async function ask(question) {
+    const answers = []
+    void site.ask('a button', question).then((answer) => answers.push(answer))
+    await wait(1, () => answers.length > 0)
+    return answers[0]
+  }
+  /** Confirms the dialog of an action, and returns its text. */
+  async function press(action) {
+    const { will, against, call } = (await ask(() => buildPreview(daemon(), action))).value
+    const metrics = createMetrics(daemon())
+    const app = createSocketApp({ daemon: daemon(), metrics, closeSignal: new AbortController().signal })
+    const body = JSON.stringify({ ...call.body, by: 'anna' })
+    const response = await ask(async () => app.request(call.path, { method: 'POST', body }))
+    metrics.close()
+    expect(await response.json()).toMatchObject({ ok: true })
+    return [...will, ...against].join(' ')
+  }
+  async function mute() {
+    const { id, muting } = await ask(() => loadGuestDetails(daemon(), '103'))
+    return press({ order: 'mute-guest', id, matchers: muting.matchers, forMs: 60 * MINUTE })
+  }
+  return {
+    ...night,
+    ask,
+    press,
+    mute,
+    readCard: async () => (await createOverviewBuilder(daemon())()).problems.find(({ title }) => /hung/.test(title)),
+    rings: () =>
+      audience
+        .on('slack', 'post')
+        .flatMap(({ text, message }) => (!message.isSilent && text.includes('CRITICAL') ? text : [])),
+  }
+}
+
+deepTest('"Reset VM" cures a hung VM in dry-run, can be replayed, and is not a repair by the watchdog', async () => {
+  const createRecorder = (directory) => new Recorder({ folder: new RecordingFolder(directory), warn: assert.fail })
+  const prepare = ({ watchdog }) => Object.assign(watchdog, { createRecorder })
+  const night = await openWithPage({ guests: [CHECKED] }, { prepare, sections: { mode: 'dry-run' } })
+  const { act, ask, wait, press, readCard, rings, guestPosts, daemon } = night
+  act('guest-hang')
+  await wait(7)
+  expect(rings()).toEqual([expect.stringMatching(/“Reset VM”.*qm reset 103/)])
+  expect(rings()[0]).not.toContain('guests.recover')
+  expect(countWords(rings()[0])).toBeLessThanOrEqual(MAX_RING_WORDS)
+  expect(await press((await readCard()).remedy)).toMatch(/Unsaved data in the VM will be lost.*really be reset/)
+  expect(await readCard()).toMatchObject({ remedy: undefined, detail: expect.stringContaining('is being reset') })
+  await wait(12)
+  expect([rings().length, guestPosts().at(-1)]).toEqual([1, expect.stringContaining('RESOLVED')])
+  expect((await ask(loadPastProblems)).repaired ?? '').not.toContain('reset')
+  const text = String(await daemon().supportFile({ sinceMs: 0, untilMs: daemon().now().wallMs }))
+  expect(parseSupportFile(JSON.parse(text)).file.decisions.map(replayDecision)).toMatchObject([
+    { isSame: true, replayed: [{ code: 'guest-recovering' }] },
+  ])
+})
+
+test('an ordered reset that does not help gets no all-clear, and rings again even after a restart', async () => {
+  const { site, guest, act, wait, press, readCard, rings, guestPosts, requests } = await openWithPage()
+  act('guest-hang')
+  await wait(7)
+  await press((await readCard()).remedy)
+  getGuestSystem(guest).frozen.upMs = undefined
+  await wait(2)
+  site.watchdog.kill()
+  await wait(16)
+  expect(rings().slice(1)).toEqual([expect.stringContaining('has not helped')])
+  expect(guestPosts().join()).not.toContain('RESOLVED')
+  await press((await readCard()).remedy)
+  expect(requests()).toEqual(['reset', 'reset'])
+})
+
+deepTest('of two hung VMs, the one that stays hung has its button', async () => {
+  const { act, wait, press, readCard } = await openWithPage()
+  act('guest-hang', { guest: 'postgres' })
+  act('guest-hang')
+  await wait(7)
+  act('guest-stop', { guest: 'postgres' })
+  await wait(2)
+  const { remedy = [], guestActions = [] } = await readCard()
+  const resets = [remedy, guestActions].flat().filter(({ order }) => order === 'reset-guest')
+  expect(resets).toMatchObject([{ guest: 'qemu/103' }])
+  await press(resets[0])
+})
+
+deepTest('the dead application of a muted guest restarts nothing, and rings when the silence ends', async () => {
+  const { act, wait, mute, posts, rings, requests } = await openWithPage(RESTARTED)
+  expect(await mute()).toContain('will not restart the guest')
+  act('application-die')
+  await wait(55)
+  expect([posts(), requests()]).toEqual([[], []])
+  await wait(8)
+  expect(rings()).toHaveLength(1)
+})
+
+deepTest('muting a guest cancels its announced restart', async () => {
+  const { act, wait, mute, posts, requests } = await openWithPage(RESTARTED)
+  act('application-die')
+  await wait(9, () => posts().length > 0)
+  expect(await mute()).toContain('will be cancelled')
+  await wait(12)
+  expect(requests()).toEqual([])
+})
+
+deepTest('a muted guest is still started and reset, and the failure of its node is still reported', async () => {
+  const sections = { guests: { restart: true, recover: true } }
+  const { site, act, wait, mute, guestPosts, requests } = await openWithPage({}, { sections })
+  expect(await mute()).toContain('These repairs go on: a start after a failure and a reset if it hangs.')
+  act('guest-oom')
+  await wait(15)
+  act('guest-hang')
+  await wait(10)
+  expect([requests(), guestPosts()]).toEqual([['start', 'reset'], []])
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(5)
+  expect(guestPosts()[0]).toContain('pve1 is down')
+})
