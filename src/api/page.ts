@@ -93,6 +93,8 @@ export type OverviewSections = {
    */
   readonly headline: StatusMessage & { readonly problem?: string; readonly note?: string }
   readonly guestCounts: GuestCounts
+  /** The number of applications that would not ring, because their owner has not chosen yet. */
+  readonly unansweredApplications: number
   /** The risks that the owner has not accepted, the gravest first. */
   readonly risks: readonly RiskRow[]
   readonly protection: readonly Protection[]

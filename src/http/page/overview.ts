@@ -6,13 +6,14 @@ import { describePowerRequests } from '../../api/text/power.ts'
 import { formatDryRunNotice } from '../../api/text/status.ts'
 import { describeIgnoreRule } from '../../core/alerts/routing/ignoring.ts'
 import { isIgnoreRule } from '../../core/alerts/routing/muting.ts'
+import { countApplications } from '../../core/checks/guests/application-results.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
 import { isSingleNode } from '../../core/state/single-node.ts'
 import type { Instant } from '../../core/time.ts'
 import { configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { toAlertingSummary } from '../views/alerts.ts'
-import { checkCurrentClusters, type WatchedClusterModel } from '../views/cluster-models.ts'
+import { checkCurrentClusters, getCheckContext, type WatchedClusterModel } from '../views/cluster-models.ts'
 import { toEventsView } from '../views/events.ts'
 import { buildGuestSections } from '../views/guest-tiles.ts'
 import { assessSite, MAX_PAGE_ALERTS } from '../views/headline.ts'
@@ -117,6 +118,7 @@ async function buildSiteOverview(daemon: Daemon, clusters: readonly WatchedClust
       ),
     hosts,
     ...buildGuestSections(guests),
+    unansweredApplications: countApplications(models.map(getCheckContext))?.unanswered ?? 0,
     devices: buildDeviceRows(status, listOutletViews(state, now)),
     clusters: clusters
       .map(({ model, watch }) => ({

@@ -149,7 +149,7 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
     case 'confirm-applications':
       return [
         'confirmApplications',
-        { will: ['All found applications that are watched and answer will be confirmed.'] },
+        { will: ['Each application that is up will ring if it fails, unless you have chosen that it only warns.'] },
       ]
     case 'allow-restarts':
       return ['allowRestarts', previewRestartConsents(daemon, action.guests)]

@@ -55,7 +55,7 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
     case 'choose-application':
       return choiceLabels(action)
     case 'confirm-applications':
-      return ['Confirm all', 'Confirm all applications']
+      return ['Let them ring', 'Let the new applications ring']
     case 'allow-restarts':
       return ['Allow restarts', 'Allow restarts for dead applications']
     case 'cancel-restart':
@@ -101,9 +101,9 @@ function choiceLabels({ choice, name }: ApplicationAction): readonly [verb: stri
     case 'add':
       return ['Add', `Add an application to ${name}`]
     case 'confirm':
-      return ['Confirm', `Watch ${name}`]
+      return ['Let it ring', `Let ${name} ring`]
     case 'unconfirm':
-      return ['Undo confirmation', `Undo the confirmation of ${name}`]
+      return ['Only warn', `Let ${name} only warn`]
     case 'rename':
       return ['Rename', `Rename ${name}`]
     case 'delete':

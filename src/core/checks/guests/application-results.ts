@@ -1,5 +1,6 @@
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { formatCount, formatGuestName, stripFinalPeriod } from '../../format.ts'
+import { listConfirmableIds } from '../../guests/applications/choices.ts'
 import type { ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
 import type { CheckMetric, CheckRow, ClusterContext } from '../frame/check.ts'
@@ -8,6 +9,7 @@ import type { CheckMetric, CheckRow, ClusterContext } from '../frame/check.ts'
 
 export type GuestReport = ApplicationReport & { readonly guest: GuestModel }
 export type ApplicationCounts = Readonly<Record<'watched' | 'down' | 'unknown' | 'unwatchedGuests', number>> & {
+  readonly unanswered?: number
   readonly portOnly?: number
   readonly redirectOrLoginOnly?: number
 }
@@ -81,6 +83,7 @@ export function countApplications(contexts: readonly ClusterContext[]): Applicat
   const watched = reports.flatMap(({ applications, notWatched }) => (notWatched ? [] : applications.filter(isWatched)))
   return {
     watched: watched.length,
+    unanswered: reports.flatMap(listConfirmableIds).length || undefined,
     portOnly: watched.filter(({ protocol }) => protocol === 'tcp').length,
     redirectOrLoginOnly:
       watched.filter(({ protocol, watchesOnly }) => protocol !== 'tcp' && watchesOnly).length || undefined,
