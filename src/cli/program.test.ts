@@ -2,13 +2,25 @@ import { expect, test } from 'vitest'
 import { buildProgram } from './program.ts'
 import { NULL_CLI, renderCliReference } from './reference.ts'
 
-test('--help lists the commands in groups of at most ten, and docs/cli.md has the same groups', () => {
+/** Returns what the program prints before it exits. */
+function printFor(...args: string[]): string {
+  let printed = ''
+  const write = (text: string) => {
+    printed += text
+  }
   const program = buildProgram(NULL_CLI)
-  const listed = program
-    .helpInformation()
+  for (const command of [program, ...program.commands])
+    command.exitOverride().configureOutput({ writeOut: write, writeErr: write })
+  expect(() => program.parse(args, { from: 'user' })).toThrow()
+  return printed
+}
+
+test('help --all lists the commands in groups of at most ten, and docs/cli.md has the same groups', () => {
+  const program = buildProgram(NULL_CLI)
+  const listed = printFor('help', '--all')
     .split('\n\n')
     .filter((block) => /^.+:\n {2}\w/.test(block))
-    .map((block) => ({ title: block.split(':')[0], names: block.match(/(?<=^ {2})(?!help )[\w-]+/gm) ?? [] }))
+    .map((block) => ({ title: block.split(':')[0], names: block.match(/(?<=^ {2})[\w-]+/gm) ?? [] }))
   expect(listed.flatMap(({ names }) => names)).toEqual(program.commands.map((command) => command.name()))
   expect(listed.filter(({ names }) => names.length > 10)).toEqual([])
   expect(renderCliReference().match(/^#{2,3} .+/gm)).toEqual(
@@ -16,15 +28,15 @@ test('--help lists the commands in groups of at most ten, and docs/cli.md has th
   )
 })
 
-test('--help begins with the three commands that an owner needs', () => {
-  const help: string[] = []
-  buildProgram(NULL_CLI)
-    .configureOutput({ writeOut: (text) => help.push(text) })
-    .outputHelp()
-  expect(
-    help
-      .join('')
-      .split('Usage:')[0]
-      ?.match(/(?<=^ {2})\w+/gm),
-  ).toEqual(['setup', 'status', 'events'])
+test.each(['--help', 'help'])('%s lists ten everyday commands, and says how to see the others', (argument) => {
+  const help = printFor(argument)
+  expect(help.match(/(?<=^ {2})\w+/gm)?.join(' ')).toBe(
+    'setup status events guests backups alerts pause resume support lab help',
+  )
+  expect(help).toContain('help --all')
+})
+
+test('a command that --help leaves out keeps its help, and is suggested after a typo', () => {
+  expect(printFor('help', 'outlets')).toMatch(/^Usage: proxmox-watchdog outlets .* verify /s)
+  expect(printFor('outlet')).toContain('Did you mean outlets?')
 })

@@ -1,4 +1,4 @@
-import { Command } from 'commander'
+import { Command, Help } from 'commander'
 import { VERSION } from '../version.ts'
 import { createIntegerParser } from './arguments.ts'
 import type { Cli } from './cli.ts'
@@ -44,7 +44,7 @@ import { upsCommand } from './commands/ups.ts'
 import { whatIfCommand } from './commands/what-if.ts'
 import { whyCommand } from './commands/why.ts'
 
-/** The commands grouped by task, in the order of `--help`. Each command loads its dependencies only when it runs. */
+/** The commands grouped by task, in the order of `help --all`. Each command loads its dependencies only when it runs. */
 const COMMAND_GROUPS: Readonly<Record<string, readonly ((cli: Cli) => Command)[]>> = {
   'Run the watchdog': [runCommand, reloadCommand, startCommand, labCommand],
   'Set up': [
@@ -91,11 +91,20 @@ const COMMAND_GROUPS: Readonly<Record<string, readonly ((cli: Cli) => Command)[]
   ],
 }
 
-const INTRODUCTION = `Most owners need only three commands. The others are for particular tasks.
-  setup    sets the watchdog up, and \`setup act\` lets it act
-  status   shows whether everything is fine, and what to do if it is not
-  events   shows what has happened, and why
-`
+/** The commands that the owner of one node needs. `--help` lists only these. */
+const EVERYDAY_COMMANDS = [
+  'setup',
+  'status',
+  'events',
+  'guests',
+  'backups',
+  'alerts',
+  'pause',
+  'resume',
+  'support',
+  'lab',
+  'help',
+]
 
 const EPILOGUE = `
 Most commands talk to the running watchdog over the socket in its state directory. Exit codes: docs/exit-codes.md.`
@@ -111,12 +120,36 @@ export function buildProgram(cli: Cli): Command {
     .option('--state-directory <directory>', 'the watchdog’s state directory; overrides the configuration')
     .option('--lab <number>', 'which lab to use, if you are running several', createIntegerParser(1, 9))
     .version(VERSION, '-V, --version')
-    .addHelpText('before', INTRODUCTION)
     .addHelpText('after', EPILOGUE)
     .showHelpAfterError('(use --help for usage)')
   for (const [title, commands] of Object.entries(COMMAND_GROUPS)) {
     program.commandsGroup(`${title}:`)
     for (const createCommand of commands) program.addCommand(createCommand(cli))
   }
-  return program.helpCommand('help [command]', 'show help for a command')
+  program.addCommand(helpCommand(program))
+  return program.configureHelp({ formatHelp: formatEverydayHelp })
+}
+
+/** The other commands are not marked as hidden, because commander would then not suggest them after a typo. */
+function formatEverydayHelp(program: Command, help: Help): string {
+  const commands = EVERYDAY_COMMANDS.flatMap((name) => program.commands.filter((command) => command.name() === name))
+  help.visibleCommands = () => commands
+  help.groupItems = (_, visible) =>
+    Map.groupBy(visible, (item) => (item instanceof Command ? 'Everyday commands:' : 'Options:'))
+  return Help.prototype.formatHelp.call(help, program, help)
+}
+
+/** commander's own `help` command takes no options. */
+function helpCommand(program: Command): Command {
+  return new Command('help')
+    .description('show help for a command; `help --all` lists every command')
+    .argument('[command]')
+    .option('--all', 'list every command')
+    .allowExcessArguments()
+    .action((name: string | undefined, { all }: { all?: boolean }) => {
+      if (all) program.configureHelp({ ...program.configureHelp(), formatHelp: Help.prototype.formatHelp })
+      if (name === undefined) return program.help()
+      const command = program.commands.find((each) => each.name() === name || each.aliases().includes(name))
+      return command === undefined ? program.help({ error: true }) : command.help()
+    })
 }

@@ -28,7 +28,7 @@ export async function runCli(argv: readonly string[], env: NodeJS.ProcessEnv = p
   for (const command of flattenCommands(program)) {
     // Make commander throw instead of exiting, so that buffered output is not lost.
     command.exitOverride()
-    command.configureHelp({ minWidthToWrap: 20 })
+    command.configureHelp({ ...command.configureHelp(), minWidthToWrap: 20 })
     // commander's messages quote the user's arguments, so they must be sanitized too.
     command.configureOutput({
       getOutHelpWidth: () => terminal.columns() || HELP_WIDTH,
