@@ -181,7 +181,7 @@ describe.skipIf(reason)('the Debian package', () => {
     lab.stdout?.setEncoding('utf8').on('data', (text) => (printed += text))
     await until(() => printed.includes('\n'))
     const webhook = printed.trim()
-    const [enter, space, pagePassword] = ['\r', ' ', 'a page password']
+    const [enter, space, down, pagePassword] = ['\r', ' ', '\u001b[B', 'a page password']
     const connect = [
       ['Address of one Proxmox node', `127.77.1.105${enter}`],
       ['your node’s certificate', `y${enter}`],
@@ -189,22 +189,18 @@ describe.skipIf(reason)('the Debian package', () => {
     const cancelled = await converse(SETUP, [
       ...connect,
       ['Password for root@pam', LAB_ROOT.password + enter],
-      ['Restart guests', enter],
-      ['Find and watch', enter],
+      ['What should the watchdog do', enter],
       ['Discord webhook', '\u0003'],
     ])
     expect(cancelled).toMatchObject({ code: 130, output: expect.stringContaining('The configuration was not changed') })
 
     const { code, output } = await converse(SETUP, [
       ...connect,
-      ['Restart guests', enter],
-      ['Find and watch', enter],
+      ['What should the watchdog do', down.repeat(3) + space + enter],
       ['Discord webhook', webhook + enter],
-      ['Did it arrive', enter],
-      ['test ring', `n${enter}`],
+      ['Did your phone sound', enter],
       ['Heartbeat ping URL', enter],
       ['Enter for none', enter],
-      ['What else', space + enter],
       ['Address of the strip', `127.77.1.205:8080${enter}`],
       ['What kind of device', enter],
       ['TP-Link account', LAB_CREDENTIALS.username + enter],

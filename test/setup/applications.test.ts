@@ -7,14 +7,14 @@ const WRITE: Exchange = ['Save these changes', ENTER]
 
 test.for([
   [true, ENTER],
-  [false, false],
+  [false, []],
 ] as const)(
   'the first setup explains discovery, saves the answer %s and grants nothing for it',
   async ([discover, answer]) => {
     const site = await SetupSite.open()
     const options = { ...site.asRoot(), ...ONLY_PROXMOX, yes: undefined, restartGuests: false }
-    const { output } = await site.setup(undefined, options, [['Find and watch', answer], WRITE])
-    expect(output).toMatch(/GET request.*port scan.*\? Find and watch/s)
+    const { output } = await site.setup(undefined, options, [['What should the watchdog do', answer], WRITE])
+    expect(output).toMatch(/GET request.*port scan.*\? What should the watchdog do/s)
     expect(output).not.toContain('VM.PowerMgmt')
     expect(site.written().applications).toEqual({ discover })
   },

@@ -13,6 +13,7 @@ import { NtfyEmulator } from '../support/emulators/channels/ntfy.ts'
 import { CANCEL, ENTER, type Exchange, SetupSite } from './site.ts'
 
 const ARRIVED: Exchange = ['Did it arrive', true]
+const SOUNDED: Exchange = ['Did your phone sound', ENTER]
 const NO_HEARTBEAT: Exchange = ['Heartbeat ping URL', ENTER]
 const FINISH: Exchange[] = [NO_HEARTBEAT, ['Quiet hours', ENTER], ['Save these changes', ENTER]]
 
@@ -37,25 +38,23 @@ async function openRelay(): Promise<string> {
   return `127.0.0.1:${relay.port}`
 }
 
-test('setup offers a ring, explains "Do Not Disturb", and rings again until the phone has sounded', async () => {
+test('setup tests a channel with a ring, explains "Do Not Disturb", and rings again until the phone has sounded', async () => {
   const { site, options, listPriorities } = await openSite()
   const { output } = await site.setup('notifications', options, [
-    ARRIVED,
-    ['test ring', ENTER],
-    ['Did your phone sound', false],
+    ['Did your phone sound', 'silent'],
     ['Ring again', ENTER],
-    ['Did your phone sound', true],
+    SOUNDED,
     ...FINISH,
   ])
-  expect(listPriorities()).toEqual([2, 4, 4])
+  expect(listPriorities()).toEqual([4, 4])
   expect(output).toMatch(/ntfy.*Do Not Disturb/)
 })
 
 test('a ring that cannot be sent is reported, and its channel is kept', async () => {
   const { site, server, options } = await openSite()
   const { output } = await site.setup('notifications', options, [
-    ARRIVED,
-    ['test ring', () => server.stop().then(() => true)],
+    ['Did your phone sound', 'silent'],
+    ['Ring again', () => server.stop().then(() => true)],
     ['Ring again', false],
     ...FINISH,
   ])
@@ -72,7 +71,7 @@ test('nothing rings with --yes or without a terminal, and a later setup offers t
     ['Another channel', 'none'],
     NO_HEARTBEAT,
     ['test ring', true],
-    ['Did your phone sound', true],
+    SOUNDED,
     ['Quiet hours', ENTER],
   ])
   expect(listPriorities()).toEqual([2, 2, 4])
@@ -123,17 +122,16 @@ test('the advice for a ring keeps warnings, drills and silent posts from waking 
 test('a pasted address and its service are kept for another try', async () => {
   const { site, options, listPriorities } = await openSite()
   const { output } = await site.setup('notifications', options, [
-    ['Did it arrive', false],
+    ['Did your phone sound', 'lost'],
     ['What next', 'retry'],
-    ['Did it arrive', false],
+    ['Did your phone sound', 'lost'],
     ['What next', 'edit'],
     ['Enter keeps', ENTER],
     ['Which service', ENTER],
-    ARRIVED,
-    ['test ring', false],
+    SOUNDED,
     ...FINISH,
   ])
-  expect(listPriorities()).toEqual([2, 2, 2])
+  expect(listPriorities()).toEqual([4, 4, 4])
   expect(site.written().channels).toHaveLength(1)
   expect(output).not.toContain('my-topic')
 })
@@ -154,8 +152,7 @@ test('a wrong port is corrected without typing the rest again, and a relay witho
     ['Recipient', ENTER],
     ['What next', ENTER],
     ['What next', 'unencrypted'],
-    ARRIVED,
-    ['test ring', false],
+    SOUNDED,
     ...FINISH,
   ])
   expect(exit).toBe('ok')

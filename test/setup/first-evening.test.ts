@@ -1,66 +1,150 @@
 import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { SOCKET_NAME } from '../../src/api/socket-name.ts'
+import { preloadDaemon, startLabDaemon } from '../../src/app/lab/lab-daemon.ts'
 import { ConfigurationDraft } from '../../src/app/setup/draft.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
+import { Client } from '../../src/cli/client.ts'
 import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
 import { DiscordEmulator } from '../../src/lab/servers/channels/discord.ts'
-import { homeLab } from '../../src/lab/world/index.ts'
-import { InProcess } from '../e2e/site/in-process.ts'
-import { ENTER, type Exchange, SetupSite } from './site.ts'
+import { LAB_API_TOKEN } from '../../src/lab/servers/index.ts'
+import { singleNodeLab } from '../../src/lab/world/cluster/home-cluster.ts'
+import { CANCEL, ENTER, type Exchange, SetupSite } from './site.ts'
 
-/** The first evening has 20 answers. `deploy/lxc/install.sh` may ask for 8 of them, with a static address. */
-const MAX_ANSWERS = 12
+/** test/packages/lxc.test.ts counts these. */
+const INSTALLER_ANSWERS = 3
+const ONLY_PROXMOX = { skip: 'notifications,page' }
+const SAVE: Exchange[] = [
+  ['What should the watchdog do', ENTER],
+  ['Save these changes', ENTER],
+]
+const SKIP_SCAN: Exchange = ['Looking for applications', ENTER]
+const ACT = 'Allow the watchdog to take action'
 
 /** Opens a single node, and returns the options with which the installer starts `setup` in its container. */
-async function openLoneNode() {
-  const spec = { ...homeLab(), hosts: homeLab().hosts.slice(0, 1), clusters: [{ name: 'main', standalone: true }] }
+async function openLoneNode(spec = singleNodeLab()) {
   const site = await SetupSite.open({ spec })
   site.environment = { machine: { guest: 'container', ownAddresses: [`${site.network}.200`] }, networks: [] }
-  const secret = '01234567-89ab-cdef-0123-456789abcdef'
-  site.access.users.set('watchdog@pve', { tokens: new Map([['watchdog', { secret, privsep: false }]]) })
-  site.access.acl.push({ path: '/', type: 'user', ugid: 'watchdog@pve', roleid: 'PVEAuditor', propagate: 1 })
-  const tokenFile = site.secret(JSON.stringify({ 'full-tokenid': 'watchdog@pve!watchdog', value: secret }))
-  return { site, options: { address: site.address(), fingerprint: site.fingerprint(), tokenFile, grantLater: true } }
+  const tokenFile = site.secret(JSON.stringify({ 'full-tokenid': LAB_API_TOKEN.id, value: LAB_API_TOKEN.secret }))
+  return { site, options: { address: site.address(), fingerprint: site.fingerprint(), tokenFile, runsIn: '110' } }
 }
 
-test('on a single node, setup and setup act leave the installer 8 of 20 answers', async () => {
-  const { site, options } = await openLoneNode()
+/** Opens a single node on which `setup` can start a real watchdog. */
+async function openWithService(spec = singleNodeLab()) {
+  const { site, options } = await openLoneNode(spec)
+  const startWatchdog = async () => {
+    // The watchdog of a test stays on loopback.
+    const draft = new ConfigurationDraft(site.text())
+    draft.set(['http', 'listen'], `${site.network}.200`)
+    writeFileSync(site.file, draft.text())
+    await preloadDaemon()
+    const started = await startLabDaemon(site.file, site.lab.applications(), { clock: new SystemClock(), onFatal() {} })
+    if (!started.ok) return started
+    onTestFinished(() => started.stop(AbortSignal.abort()))
+    return { ok: true, sentence: 'Started.' }
+  }
+  site.environment = { ...site.environment, startWatchdog }
+  const client = new Client(join(site.folder, 'state', SOCKET_NAME))
+  const readAnswers = async () => {
+    const { guests } = (await client.call('applications')).value
+    const listGuests = (isSo) => guests.filter(isSo).map(({ title }) => title)
+    return {
+      mode: (await client.call('status')).value.mode,
+      ringing: listGuests(({ applications }) => applications.some(({ origin }) => origin === 'confirmed')),
+      restarted: listGuests(({ restart }) => restart.isAllowed),
+    }
+  }
+  return { site, options, readAnswers }
+}
+
+test('an owner of one node who accepts every proposal is protected after 14 answers, the installer’s included', async () => {
+  const { site, options, readAnswers } = await openWithService()
   const discord = new DiscordEmulator()
   const server = await ChannelServer.open(discord)
   onTestFinished(() => server.stop())
-  const setup: Exchange[] = [
+  const first = await site.setup(undefined, { ...options, grantLater: true }, [
     ['What should the watchdog do', ENTER],
     ['Discord webhook', server.url + discord.path],
-    ['Did it arrive', ENTER],
-    ['test ring', ENTER],
     ['Did your phone sound', ENTER],
     ['Heartbeat ping URL', ENTER],
     ['Quiet hours', '22:00-07:00'],
-    ['What else', ENTER],
     ['Choose a password', 'long enough'],
     ['Repeat the password', 'long enough'],
     ['Save these changes', ENTER],
-  ]
-  const first = await site.setup(undefined, options, setup)
-  expect(first.exit, first.output).toBe('ok')
+  ])
+  expect(first.output).toContain('listen: 0.0.0.0')
+  expect(first.output).not.toContain('Looking for applications')
+  const last = await site.setup(undefined, { afterGrant: true }, [
+    ['Which applications should ring', ENTER],
+    ['Which guests may be restarted', ENTER],
+    [ACT, ENTER],
+  ])
+  const output = first.output + last.output
+  expect([first.exit, last.exit], output).toEqual(['ok', 'ok'])
+  expect(INSTALLER_ANSWERS + output.match(/^\? /gm).length).toBe(14)
+  expect(output).toMatch(/Looking for applications.*another of its applications.*The web page is at \S+\n$/s)
+  expect(output).not.toContain('Next:')
+  expect(await readAnswers(), output).toMatchObject({ mode: 'act', ringing: { length: 7 }, restarted: [] })
   expect(site.written()).toMatchObject({
-    guests: { restart: true },
-    applications: { discover: true },
+    guests: { restart: true, recover: false },
     alerts: { quietHours: { from: '22:00', to: '07:00' } },
-    http: { listen: '0.0.0.0', read: 'login' },
+    http: { read: 'login' },
   })
+})
 
-  // The watchdog of a test stays on loopback, so it gets no gateway to probe.
-  const draft = new ConfigurationDraft(site.text())
-  draft.set(['http', 'listen'], `${site.network}.200`)
-  draft.remove(['references'])
-  draft.set(['applications', 'discover'], false)
-  writeFileSync(site.file, draft.text())
-  const watchdog = await InProcess.start({ configurationFile: site.file }, new SystemClock())
-  onTestFinished(() => watchdog.stop())
-  const act = await site.setup('act', {}, [['Allow the watchdog to take action', true]])
-  expect(watchdog.daemon.state().policy.mode, act.output).toBe('act')
-  expect((first.output + act.output).match(/^\? /gm)?.length).toBeLessThanOrEqual(MAX_ANSWERS)
+test('after a skipped scan, only a person’s `setup act` asks about the applications, and only once', async () => {
+  const { site, options, readAnswers } = await openWithService()
+  const first = await site.setup(undefined, { ...options, ...ONLY_PROXMOX }, [...SAVE, SKIP_SCAN, [ACT, false]])
+  expect(first).toMatchObject({ exit: 'ok', output: expect.stringMatching(/only warn.*only reports.*setup act/s) })
+  await site.setup('act', {}, [['Which applications should ring', CANCEL]])
+  await site.setup('act', { start: false }, [[ACT, false]])
+  expect(await readAnswers()).toEqual({ mode: 'dry-run', ringing: [], restarted: [] })
+  await site.setup('act', { yes: true }, [])
+  expect(await readAnswers()).toEqual({ mode: 'act', ringing: [], restarted: [] })
+
+  const { port } = site.lab.applications()[0]
+  await site.setup('act', {}, [
+    ['Which applications should ring', [`pve1/qemu/100/${port}`]],
+    ['Which guests may be restarted', ['pve1/qemu/100']],
+  ])
+  expect(await readAnswers()).toEqual({ mode: 'act', ringing: ['hass (100)'], restarted: ['hass (100)'] })
+  expect((await site.setup('act', {}, [])).exit).toBe('ok')
+})
+
+test('Ctrl-C during the scan leaves the watchdog running with its secrets, and says how to go on', async () => {
+  const { site, options, readAnswers } = await openWithService()
+  const script: Exchange[] = [...SAVE, ['Looking for applications', CANCEL]]
+  const { exit, output } = await site.setup(undefined, { ...options, ...ONLY_PROXMOX }, script)
+  expect([exit, output]).toEqual(['interrupted', expect.stringMatching(/is running, but only reports.*setup act/)])
+  expect((await site.check()).ok).toBe(true)
+  expect(await readAnswers()).toEqual({ mode: 'dry-run', ringing: [], restarted: [] })
+})
+
+test.for([
+  ['--yes', { yes: true }, [['What else', ENTER]]],
+  ['--no-start', { start: false }, SAVE],
+])('a first setup with %s neither waits nor ends the dry-run', async ([, flag, script]) => {
+  const { site, options } = await openWithService()
+  const flags = { ...options, ...ONLY_PROXMOX, watchApplications: true, ...flag }
+  const { exit, output } = await site.setup(undefined, flags, script)
+  expect([exit, site.written().mode]).toEqual(['ok', 'dry-run'])
+  expect(output).not.toContain('Looking for applications:')
+  expect((await site.setup(undefined, { afterGrant: true, ...flag }, [])).exit).toBe('usage')
+})
+
+test('with a UPS, the first setup waits for the applications, but does not offer to end the dry-run', async () => {
+  const { site, options } = await openWithService({ ...singleNodeLab(), upses: [{ name: 'ups', strips: ['strip'] }] })
+  const { address, port } = site.lab.state().upsd
+  const { exit, output } = await site.setup(undefined, { ...options, ...ONLY_PROXMOX, ups: `${address}:${port}` }, [
+    ['What should the watchdog do', ENTER],
+    ['User name for upsd', ENTER],
+    ['Use this power failure plan', ENTER],
+    ['Save these changes', ENTER],
+    SKIP_SCAN,
+  ])
+  expect([exit, site.written().mode], output).toEqual(['ok', 'dry-run'])
+  expect(output).toMatch(/setup act.*If mains power failed now/s)
 })
 
 test('on a single node, each offer can be declined, and --listen keeps the page local', async () => {

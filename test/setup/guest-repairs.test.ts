@@ -15,10 +15,7 @@ function openLoneNode(ha?: GuestSpec['ha']) {
 
 function answerFirstSetup(site: SetupSite, answer: Exchange[1]) {
   const options = { ...site.asRoot(), ...ONLY_PROXMOX, yes: undefined }
-  if (site.lab.state().hosts.length > 1)
-    return site.setup(undefined, options, [['Restart guests', answer], ['Find and watch', false], WRITE])
-  const selection = answer === ENTER ? ENTER : answer ? ['restarts'] : []
-  return site.setup(undefined, options, [['What should the watchdog do', selection], WRITE])
+  return site.setup(undefined, options, [['What should the watchdog do', answer], WRITE])
 }
 
 /** Returns those features of `guests.restart` that the token allows, and those that `proxmox check` demands. */
@@ -41,10 +38,8 @@ test.for([
 ] as const)('the first setup of %s proposes restarts, and names and grants both privileges', async ([, open]) => {
   const site = await open()
   const { output } = await answerFirstSetup(site, ENTER)
-  expect(output).toMatch(
-    /VM.PowerMgmt on \/vms.*Sys.Console on \/.*powerful.*\? (?:Restart guests|What should the watchdog do)/s,
-  )
-  expect(site.written().guests).toEqual({ restart: true })
+  expect(output).toMatch(/VM.PowerMgmt on \/vms.*Sys.Console on \/.*powerful.*\? What should the watchdog do/s)
+  expect(site.written().guests).toEqual({ restart: true, recover: false })
   expect(site.written().recovery.startFailedServices).toBe(true)
   const both = ['guest-restart', 'ha-errors']
   expect(await checkRestartFeatures(site)).toEqual({ granted: both, wanted: both })
@@ -58,10 +53,17 @@ test('a lone node without HA is neither granted Sys.Console nor asked for it', a
 
 test('an owner who declines restarts grants nothing, and the refusal is remembered', async () => {
   const site = await openLoneNode('started')
-  await answerFirstSetup(site, false)
+  await answerFirstSetup(site, [])
   expect(site.written().recovery.startFailedServices).toBe(false)
   expect(await checkRestartFeatures(site)).toEqual({ granted: [], wanted: [] })
-  expect(listUndecidedRepairs(site)).toEqual(['recover'])
+  expect(listUndecidedRepairs(site)).toEqual([])
+})
+
+test('the first list names the price of resetting hung VMs, and a tick turns that on with its privileges', async () => {
+  const site = await openLoneNode()
+  const { output } = await answerFirstSetup(site, ['resets'])
+  expect(output).toContain('Reset VMs that hang or panic (their unsaved data is lost)')
+  expect([site.written().guests, (await site.check()).ok]).toEqual([{ restart: false, recover: true }, true])
 })
 
 test.for([

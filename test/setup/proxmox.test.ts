@@ -7,8 +7,7 @@ import { CANCEL, ENTER, type Exchange, SetupSite } from './site.ts'
 const AS_ROOT: Exchange[] = [['Password for root@pam', LAB_ROOT.password]]
 const WRITE: Exchange = ['Save these changes', ENTER]
 const AS_BEFORE: Exchange = ['Which of these apply', ENTER]
-const NO_RESTARTS: Exchange = ['Restart guests', false]
-const NO_APPLICATIONS: Exchange = ['Find and watch', false]
+const NO_REPAIRS: Exchange = ['What should the watchdog do', []]
 const tokensOf = (site: SetupSite) => site.access.users.get('watchdog@pve')?.tokens ?? new Map()
 const names = (entries: { name: string }[]) => entries.map(({ name }) => name)
 
@@ -18,8 +17,7 @@ describe('connecting a cluster', () => {
     const { exit, output } = await site.setup('proxmox', {}, [
       ...site.trusting(),
       ...AS_ROOT,
-      NO_RESTARTS,
-      NO_APPLICATIONS,
+      NO_REPAIRS,
       AS_BEFORE,
       WRITE,
     ])
@@ -54,8 +52,7 @@ describe('connecting a cluster', () => {
       ['authenticator app or a recovery key', '000000'],
       ...login(LAB_ADMINISTRATOR.password),
       ['Second factor', '123 456'],
-      NO_RESTARTS,
-      NO_APPLICATIONS,
+      NO_REPAIRS,
       AS_BEFORE,
       WRITE,
     ])
@@ -100,8 +97,7 @@ describe('connecting a cluster', () => {
       ['Address of one Proxmox node', `https://${site.address()}:8006/#v1:0:18`],
       ['your node’s certificate', true],
       ...AS_ROOT,
-      NO_RESTARTS,
-      NO_APPLICATIONS,
+      NO_REPAIRS,
       AS_BEFORE,
       WRITE,
     ])
@@ -125,12 +121,11 @@ describe('connecting a cluster', () => {
       ['Discord webhook', ENTER],
       ['Another channel', ENTER],
       ['Heartbeat ping URL', ENTER],
-      ['What else', ENTER],
       ['Choose a password', ENTER],
       WRITE,
     ])
     expect(exit).toBe('ok')
-    expect(output).toMatch(/only way to hear of an outage in progress.*pve1 can reset itself/s)
+    expect(output).toMatch(/pve1 can reset itself.*only way to hear of an outage in progress/s)
     expect(output).not.toContain('smart strip')
     expect(site.written()).toMatchObject({ proxmox: [{ cluster: 'pve1' }], hosts: [{ name: 'pve1', cluster: 'pve1' }] })
     expect((await site.check()).ok).toBe(true)
@@ -161,14 +156,7 @@ describe('connecting a cluster', () => {
     const site = await SetupSite.open()
     const spares = () => names(site.written().hosts.filter(({ mayBeOff }: { mayBeOff?: boolean }) => mayBeOff))
     const chosen: Exchange = ['Which of these apply', ['guests.startMissed', 'pve4']]
-    const { output } = await site.setup('proxmox', {}, [
-      ...site.trusting(),
-      ...AS_ROOT,
-      NO_RESTARTS,
-      NO_APPLICATIONS,
-      chosen,
-      WRITE,
-    ])
+    const { output } = await site.setup('proxmox', {}, [...site.trusting(), ...AS_ROOT, NO_REPAIRS, chosen, WRITE])
     expect([spares(), site.written().guests]).toEqual([['pve4'], { restart: false, startMissed: true }])
     expect(output).toMatch(/Granted VM.PowerMgmt/)
     expect((await site.setup('proxmox', {}, [AS_BEFORE])).output).toContain('The configuration is unchanged')
@@ -221,14 +209,13 @@ describe('a second run', () => {
     const first = await site.setup('proxmox', {}, [
       ...site.trusting(),
       ...AS_ROOT,
-      NO_RESTARTS,
-      NO_APPLICATIONS,
+      NO_REPAIRS,
       AS_BEFORE,
       ['Save these changes', CANCEL],
     ])
     expect(first.exit).toBe('interrupted')
     expect(Object.keys(site.files())).toEqual(['unfinished-setup.json'])
-    const second = await site.setup('proxmox', {}, [...site.trusting(), NO_RESTARTS, NO_APPLICATIONS, AS_BEFORE, WRITE])
+    const second = await site.setup('proxmox', {}, [...site.trusting(), NO_REPAIRS, AS_BEFORE, WRITE])
     expect(second.exit).toBe('ok')
     expect([...tokensOf(site).keys()]).toEqual(['watchdog'])
     expect((await site.check()).ok).toBe(true)
@@ -392,8 +379,7 @@ describe('a second run', () => {
     writeFileSync(site.file, 'hosts: [{ name: nas, address: 127.0.0.2 }]\n')
     const edit = () => appendFileSync(site.file, '# meanwhile\n') ?? true
     const { exit } = await site.setup('proxmox', { ...site.asRoot(), yes: undefined }, [
-      NO_RESTARTS,
-      NO_APPLICATIONS,
+      NO_REPAIRS,
       AS_BEFORE,
       ['Save these changes', edit],
     ])

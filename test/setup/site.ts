@@ -129,6 +129,14 @@ export class SetupSite {
         print(choices.map(({ label, hint }) => `${label} (${hint})`).join('\n'))
         return answer(message, initial)
       },
+      // A script skips or cancels the wait with an exchange named "Looking for applications".
+      async wait(progress) {
+        for await (const line of progress) {
+          if (left[0] !== undefined && line.includes(left[0][0])) return answer(line, false)
+          print(line)
+        }
+        return true
+      },
       print: (_, text) => print(text),
     }
     const terminal = { ...NULL_CLI.terminal, out: print, raw: print, err: print }

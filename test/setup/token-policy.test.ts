@@ -80,7 +80,7 @@ test.each([
 ])('a cancelled replacement on a new installation keeps the old token, and %j then leaves %j', async (more, left) => {
   const site = await openWithOldToken()
   const cancelled = await site.setup('proxmox', { ...site.asRoot(), replaceToken: true, yes: undefined }, [
-    ['Restart guests and Proxmox services', CANCEL],
+    ['What should the watchdog do', CANCEL],
   ])
   expect([cancelled.exit, tokensOf(site).get('watchdog')?.secret]).toEqual(['interrupted', 'old'])
   expect((await site.setup('proxmox', { ...site.asRoot(), ...more })).exit).toBe('ok')

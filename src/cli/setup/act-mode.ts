@@ -3,8 +3,8 @@ import { formatRisk, listOpenRisks } from '../../api/text/risks.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import { formatList } from '../../core/format.ts'
 import { RISK_CATALOG } from '../../core/risk-catalog/catalog.ts'
-import { SetupAbortedError } from './dialogue.ts'
-import { createSessionClient } from './running-watchdog.ts'
+import type { SaveOptions } from './finish.ts'
+import { createSessionClient, requireRunningWatchdog } from './running-watchdog.ts'
 import type { SetupSession } from './session.ts'
 
 /** Only gaps are a reason to stay in dry-run mode. */
@@ -16,16 +16,14 @@ function classifyRisk({ code, severity, isLimit }: RiskResponse) {
 /**
  * Prints the record of dry-run mode, the limits of the installation, and the unfinished setup tasks, such as unverified
  * outlets. Then it turns off dry-run mode in the draft configuration.
- * The user confirms the change later, before it is saved.
+ * Returns the question with which the user confirms that change before it is saved.
  */
-export async function turnOffDryRun(session: SetupSession): Promise<{ readonly isReadyForActMode: boolean }> {
+export async function turnOffDryRun(
+  session: SetupSession,
+): Promise<Pick<SaveOptions, 'question' | 'confirmByDefault'>> {
   const { dialogue, draft } = session
-  const client = createSessionClient(session)
-  const status = await client.call('status')
-  if (!status.ok) {
-    throw new SetupAbortedError(status.exit, `This step requires a running watchdog. ${status.sentence}`)
-  }
-  const reply = await client.call('dryRunRecord')
+  const status = await requireRunningWatchdog(session)
+  const reply = await createSessionClient(session).call('dryRunRecord')
   const record = reply.ok ? reply.value.record : undefined
   if (!reply.ok) dialogue.print('warning', `The record of dry-run mode could not be read. ${reply.sentence}`)
   if (record !== undefined)
@@ -35,7 +33,7 @@ export async function turnOffDryRun(session: SetupSession): Promise<{ readonly i
     limits = [],
     offers = [],
   } = Object.groupBy(
-    listOpenRisks(status.value).filter(({ code }) => code !== 'dry-run'),
+    listOpenRisks(status).filter(({ code }) => code !== 'dry-run'),
     classifyRisk,
   )
   const adaptCommand = (command: string) => {
@@ -58,7 +56,8 @@ export async function turnOffDryRun(session: SetupSession): Promise<{ readonly i
   if (session.configuration().mode === 'act') dialogue.print('plain', 'The watchdog is already in act mode.')
   else dialogue.print('plain', describeActMode(session.configuration()))
   draft.set(['mode'], 'act')
-  return { isReadyForActMode: gaps.length === 0 }
+  const isReady = gaps.length === 0
+  return { question: `Allow the watchdog to take action${isReady ? '' : ' anyway'}?`, confirmByDefault: isReady }
 }
 
 /** Names what the owner is about to allow on this site. */

@@ -13,7 +13,8 @@ export function chooseApplicationDiscovery(session: SetupSession, hadCluster: bo
     return []
   return [
     {
-      name: 'applications',
+      value: 'applications',
+      isTicked: true,
       label: 'Find and watch the applications in your guests',
       explain: () =>
         dialogue.print(

@@ -36,82 +36,101 @@ const SUPPRESSED_RISK_CODES: readonly RiskCode[] = [
   'state-out-of-reach',
 ]
 
-export type FinishOptions = {
+export type SaveOptions = {
   readonly previousConfiguration: Configuration
   /** Overrides the default confirmation prompt for writing the changes. */
   readonly question?: string
   /** Whether pressing Enter writes the changes. */
   readonly confirmByDefault: boolean
-  readonly showPageUrl: boolean
-  readonly showStatus: boolean
   /** Runs work that must not be interrupted halfway. */
   readonly runUninterrupted: <T>(work: () => Promise<T>) => Promise<T>
+}
+
+type Ending = {
+  readonly previousConfiguration: Configuration
+  readonly showPageUrl: boolean
+  readonly showStatus: boolean
+}
+
+export type FinishOptions = SaveOptions & Ending
+
+type SaveResult = { readonly exit: ExitStatus; readonly isApplied: boolean; readonly isRunning: boolean }
+
+export async function finishSetup(session: SetupSession, options: FinishOptions): Promise<ExitStatus> {
+  const { exit, isApplied, isRunning } = await saveChanges(session, options)
+  if (isApplied) await printEnding(session, options, isRunning)
+  return exit
 }
 
 /**
  * Shows the changes and asks for confirmation. It then grants the Proxmox privileges, writes the files and starts the
  * watchdog.
  */
-export async function finishSetup(session: SetupSession, finishOptions: FinishOptions): Promise<ExitStatus> {
+export async function saveChanges(session: SetupSession, saveOptions: SaveOptions): Promise<SaveResult> {
   const { dialogue, installation, options } = session
   const text = session.draft.text()
   const isChanged = text !== installation.original
   const wasRunning = (await createSessionClient(session).call('health')).ok
   // The service may have been stopped on purpose, so ask before starting it even if there are no changes to save.
   const willStart = installation.kind === 'service' && options.start !== false && !wasRunning
-  await refuseToAbandonWork(session, finishOptions.previousConfiguration)
-  if (isChanged || session.login !== undefined) showChanges(session, finishOptions.previousConfiguration)
+  await refuseToAbandonWork(session, saveOptions.previousConfiguration)
+  if (isChanged || session.login !== undefined) showChanges(session, saveOptions.previousConfiguration)
   else dialogue.print('plain', 'The configuration is unchanged.')
-  await showPrivileges(session, finishOptions.previousConfiguration)
+  await showPrivileges(session, saveOptions.previousConfiguration)
   if (isChanged || session.login !== undefined || willStart) {
     const startPhrase = `start the watchdog in ${session.configuration().mode} mode`
     const question =
-      finishOptions.question ??
+      saveOptions.question ??
       (!willStart
         ? 'Save these changes?'
         : isChanged
           ? `Save these changes and ${startPhrase}?`
           : `Do you want to ${startPhrase}?`)
-    if (!(await dialogue.confirm(question, finishOptions.confirmByDefault, { option: 'yes' })))
+    if (!(await dialogue.confirm(question, saveOptions.confirmByDefault, { option: 'yes' })))
       throw new SetupAbortedError('no', 'Nothing was written.')
   }
-  const revocations = await reconcilePrivileges(session, finishOptions.previousConfiguration)
+  const revocations = await reconcilePrivileges(session, saveOptions.previousConfiguration)
   // The watchdog may have turned an outlet off while setup waited for an answer.
-  await refuseToAbandonWork(session, finishOptions.previousConfiguration)
+  await refuseToAbandonWork(session, saveOptions.previousConfiguration)
   if (installation.hasChanged()) {
     throw new SetupAbortedError(
       'cannotCreate',
       `${installation.file} was changed while setup was running. Run setup again.`,
     )
   }
-  const writeResult = await finishOptions.runUninterrupted(() =>
+  const writeResult = await saveOptions.runUninterrupted(() =>
     writeAndApply(session, isChanged ? text : undefined, wasRunning),
   )
-  if (writeResult.exit !== 'ok') return writeResult.exit
+  if (writeResult.exit !== 'ok') return { exit: writeResult.exit, isApplied: false, isRunning: false }
   removePendingToken(installation, session.configuration())
   for (const revoke of revocations) await revoke()
   const isOldTokenGone = await retireReplacedTokens(session, writeResult.usesOldConfiguration === true)
-  await passSettingsToNodes(session, finishOptions.previousConfiguration)
+  await passSettingsToNodes(session, saveOptions.previousConfiguration)
 
-  const configuration = session.configuration()
-  if (isChanged && configuration.pair !== undefined) {
+  if (isChanged && session.configuration().pair !== undefined) {
     dialogue.print('warning', 'Apply the same changes and secrets to the other watchdog instances.')
   }
+  return { exit: isOldTokenGone ? 'ok' : 'no', isApplied: true, isRunning: writeResult.isRunning === true }
+}
+
+export function printSuggestedCommands(session: SetupSession): void {
   const next = [...session.suggestedCommands].map(([args, purpose]) => `${session.command(args)}\n    ${purpose}`)
-  if (next.length > 0) dialogue.print('plain', ['Next:', ...next].join('\n'))
-  dialogue.print(
-    'end',
-    finishOptions.showPageUrl
-      ? `Done. The web page ${writeResult.isRunning ? 'is' : 'will be'} at ${configuration.http.url ?? buildWebUiUrl(session, configuration.http)}`
-      : 'Done.',
-  )
-  const hasNewUps =
-    JSON.stringify(configuration.ups?.policy) !== JSON.stringify(finishOptions.previousConfiguration.ups?.policy)
-  if (writeResult.isRunning && options.start !== false) {
-    if (finishOptions.showStatus) await showInitialStatus(session, hasNewUps)
-    else if (hasNewUps && configuration.ups !== undefined) await showInitialPlan(session)
-  }
-  return isOldTokenGone ? 'ok' : 'no'
+  if (next.length > 0) session.dialogue.print('plain', ['Next:', ...next].join('\n'))
+}
+
+export function describePage(session: SetupSession, isRunning: boolean): string {
+  const { http } = session.configuration()
+  return `The web page ${isRunning ? 'is' : 'will be'} at ${http.url ?? buildWebUiUrl(session, http)}`
+}
+
+export async function printEnding(session: SetupSession, ending: Ending, isRunning: boolean): Promise<void> {
+  printSuggestedCommands(session)
+  session.dialogue.print('end', ending.showPageUrl ? `Done. ${describePage(session, isRunning)}` : 'Done.')
+  if (!isRunning || session.options.start === false) return
+  const { ups } = session.configuration()
+  const hasNewUps = JSON.stringify(ups?.policy) !== JSON.stringify(ending.previousConfiguration.ups?.policy)
+  if (ending.showStatus) await showInitialStatus(session, hasNewUps)
+  else if (hasNewUps && ups !== undefined) await showInitialPlan(session)
 }
 
 function showChanges(session: SetupSession, before: Configuration): void {

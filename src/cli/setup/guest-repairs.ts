@@ -5,16 +5,18 @@ import { findReachableNode } from './privileges.ts'
 import type { SetupSession } from './session.ts'
 
 const RESTART_PATH = ['guests', 'restart']
+const RESET_PATH = ['guests', 'recover']
 const SERVICES_PATH = ['recovery', 'startFailedServices']
 
 /**
  * Sets the keys of the repairs from their options. If this run has connected the first cluster, it also
- * offers to restart guests and services. A refusal is written too, so that "Not protected yet" does not repeat the offer.
+ * offers to restart guests and services, and to reset hung VMs. A refusal is written too, so that "Not protected yet"
+ * does not repeat the offer.
  */
 export function chooseGuestRepairs(session: SetupSession, hadCluster: boolean): Offer[] {
   const { dialogue, draft, options } = session
   if (options.restartGuests !== undefined) draft.set(RESTART_PATH, options.restartGuests)
-  if (options.resetHungVms !== undefined) draft.set(['guests', 'recover'], options.resetHungVms)
+  if (options.resetHungVms !== undefined) draft.set(RESET_PATH, options.resetHungVms)
   if (options.startFailedServices !== undefined) draft.set(SERVICES_PATH, options.startFailedServices)
   if (options.agentPrivileges !== undefined) draft.set(['guests', 'agentPrivileges'], options.agentPrivileges)
   const isUnattended = options.yes === true || !dialogue.canPrompt
@@ -25,7 +27,8 @@ export function chooseGuestRepairs(session: SetupSession, hadCluster: boolean): 
   proposeSettings(draft, 'restarts-offered', {})
   return [
     {
-      name: 'restarts',
+      value: 'restarts',
+      isTicked: true,
       label: `Restart ${coversServices ? 'guests and Proxmox services' : 'guests'} after a failure`,
       async explain() {
         dialogue.print(
@@ -40,6 +43,19 @@ export function chooseGuestRepairs(session: SetupSession, hadCluster: boolean): 
         draft.set(RESTART_PATH, isAccepted)
         if (coversServices) draft.set(SERVICES_PATH, isAccepted)
       },
+    },
+    ...offerResets(session),
+  ]
+}
+
+function offerResets({ draft }: SetupSession): Offer[] {
+  if (draft.get(RESET_PATH) !== undefined) return []
+  return [
+    {
+      value: 'resets',
+      label: 'Reset VMs that hang or panic',
+      hint: 'their unsaved data is lost',
+      record: (isAccepted) => draft.set(RESET_PATH, isAccepted),
     },
   ]
 }

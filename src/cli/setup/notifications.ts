@@ -48,7 +48,7 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
     dialogue.print('plain', `${danger} Healthchecks.io has a free plan. Uptime Kuma works if it runs at another site.`)
   }
   await session.attempt(() => addHeartbeat(session))
-  if (added.name === undefined) await offerTestRing(session, channelNames, false)
+  if (added.name === undefined) await offerTestRing(session, channelNames)
   if (channels.length > 0) await offerRingingWhenNeeded(session)
   await chooseQuietHours(session)
 }

@@ -30,7 +30,7 @@ function describeEffect(session: SetupSession): string {
       ? `${held} That includes a failure that is being repaired. Critical alerts that need you, and a guest that a failure has left down, still ring at once.`
       : `${held} Critical alerts still ring at once. A guest without "Start at boot" that a failure has left down is only a warning, unless you set alerts.ring to when-needed.`
   if (session.draft.get(['applications', 'discover']) !== true) return effect
-  return `${effect} A dead application that the watchdog has only found is a warning, so it waits too. To make it ring, confirm it on its guest’s screen.`
+  return `${effect} A dead application that only warns waits too.`
 }
 
 const readHours = ({ draft }: SetupSession) => draft.get(PATH) as WrittenHours | undefined

@@ -8,14 +8,22 @@ import type { State } from '../../core/state/types.ts'
 import { Client } from '../client.ts'
 import { renderStatus } from '../render/status.ts'
 import { createCanvas } from '../text/canvas.ts'
+import { SetupAbortedError } from './dialogue.ts'
 import type { SetupSession } from './session.ts'
 
 /** The maximum time to wait for the first probe results before printing the status at the end of setup. */
 const FIRST_ROUND_TIMEOUT_MS = 10_000
-const POLL_INTERVAL_MS = 500
+export const POLL_INTERVAL_MS = 500
 
 export function createSessionClient(session: SetupSession): Client {
   return new Client(join(session.configuration().stateDirectory, SOCKET_NAME))
+}
+
+/** Returns the watchdog's status, and aborts `setup` if none is running. */
+export async function requireRunningWatchdog(session: SetupSession) {
+  const status = await createSessionClient(session).call('status')
+  if (!status.ok) throw new SetupAbortedError(status.exit, `This step requires a running watchdog. ${status.sentence}`)
+  return status.value
 }
 
 /** Returns the state of the running watchdog, or undefined if none is running. */
@@ -69,9 +77,8 @@ export async function reloadAfterRollback(session: SetupSession, wasRunning: boo
   if (wasRunning && !isRunning && session.installation.kind === 'service') await systemctl('restart')
 }
 
-/** Prints the watchdog's status, preceded by a summary of the power failure plan if `withUpsPlan` is true. */
-export async function showInitialStatus(session: SetupSession, withUpsPlan: boolean): Promise<void> {
-  const { cli } = session
+/** Returns the status once each host has been probed, or after a few seconds. */
+export async function waitForFirstRound(session: SetupSession) {
   const client = createSessionClient(session)
   let reply = await client.call('status')
   for (let waitedMs = 0; waitedMs < FIRST_ROUND_TIMEOUT_MS; waitedMs += POLL_INTERVAL_MS) {
@@ -79,6 +86,13 @@ export async function showInitialStatus(session: SetupSession, withUpsPlan: bool
     await setTimeout(POLL_INTERVAL_MS)
     reply = await client.call('status')
   }
+  return reply
+}
+
+/** Prints the watchdog's status, preceded by a summary of the power failure plan if `withUpsPlan` is true. */
+export async function showInitialStatus(session: SetupSession, withUpsPlan: boolean): Promise<void> {
+  const { cli } = session
+  const reply = await waitForFirstRound(session)
   if (withUpsPlan) await showInitialPlan(session)
   cli.terminal.out(`\n${reply.ok ? renderStatus(reply.value, createCanvas(cli.terminal)) : reply.sentence}`)
 }

@@ -43,3 +43,23 @@ test.each([
   expect(await answer).toEqual(expected)
   expect(readScreen()).toContain(summary)
 })
+
+test.each([
+  ['no key', '', true],
+  ['Enter', '\r', false],
+  ['Ctrl-C', '\x03', undefined],
+])('a wait shows its progress, and %s during it does not answer the next question', async (_, key, expected) => {
+  const [input, output] = [new PassThrough(), new PassThrough()]
+  const prompts = createTerminalPrompts(input, output)
+  async function* progress() {
+    yield '1 of 2 guests'
+    input.write(key)
+    await setImmediate()
+    yield '2 of 2 guests'
+  }
+  expect(await prompts.wait(progress())).toBe(expected)
+  expect(String(output.read())).toContain('1 of 2 guests (Enter to skip)')
+  const next = prompts.text('Name')
+  input.write('nas\r')
+  expect(await next).toBe('nas')
+})

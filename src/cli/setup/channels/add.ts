@@ -5,25 +5,25 @@ import { type EmailSettings, emailDriver, toSmtpSettings } from '../../../driver
 import { type SetupResult, type SetupSession, setupFailure } from '../session.ts'
 import { addEntry, buildChannelEntry } from './entry.ts'
 import { type ChannelAnswer, ChannelForm } from './form.ts'
-import { offerTestRing, sendTestMessage } from './test-messages.ts'
+import { confirmFirstRing, findRingAdvice, mayRing, sendTestMessage } from './test-messages.ts'
 
 /** `unencryptedAddress` is set if the test failed for want of TLS, and the channel may do without. */
 type TestResult = SetupResult<{ name?: string }> & { readonly unencryptedAddress?: string }
 type Attempt = { readonly answer: ChannelAnswer; readonly result: TestResult }
 
-/** Asks for a channel until one passes its test, and offers a ring. Returns no name if the owner adds none. */
+/** Asks for a channel until one passes its test. Returns no name if the owner adds none. */
 export async function addChannel(session: SetupSession, isOptional: boolean): Promise<{ readonly name?: string }> {
   const form = new ChannelForm(session.dialogue)
   let previous: Attempt | undefined
-  const added = await session.attempt<{ name?: string }>(async () => {
+  if (mayRing(session))
+    session.dialogue.print('plain', 'A new channel is tested with a ring, so set your phone as you do at night.')
+  return session.attempt<{ name?: string }>(async () => {
     const answer = previous === undefined ? await form.ask(isOptional) : await askAfterFailure(session, form, previous)
     if (answer.address === '') return { ok: true }
     const result = await addAndTest(session, answer)
     previous = { answer, result }
     return result
   })
-  if (added.name !== undefined) await offerTestRing(session, [added.name], true)
-  return added
 }
 
 async function askAfterFailure(
@@ -53,16 +53,18 @@ async function addAndTest(session: SetupSession, answer: ChannelAnswer): Promise
   const built = buildChannelEntry(session, answer)
   if (!built.ok) return built
   const name = addEntry(session, 'channels', built.name, built.entry)
-  const outcome = await sendTestMessage(session, name)
+  const ringAdvice = await findRingAdvice(session, name)
+  const outcome = await sendTestMessage(session, name, { ring: ringAdvice !== undefined })
   if (!outcome.ok) {
     const remedy = outcome.code === 'tls' ? findMailTlsRemedy(session, answer) : undefined
     const sentence = `The test message was not accepted: ${stripFinalPeriod(outcome.sentence)}. ${remedy?.advice ?? 'Check the address.'}`
     return { ...setupFailure(sentence, 'unavailable'), unencryptedAddress: remedy?.unencryptedAddress }
   }
   if (!dialogue.canPrompt) dialogue.print('good', `${name} accepted a test message.`)
-  const hasArrived = await dialogue.confirm('A test message was sent. Did it arrive?', true, {
-    unattendedDefault: true,
-  })
+  const hasArrived =
+    ringAdvice === undefined
+      ? await dialogue.confirm('A test message was sent. Did it arrive?', true, { unattendedDefault: true })
+      : await confirmFirstRing(session, name, ringAdvice)
   return hasArrived
     ? { ok: true, name }
     : setupFailure('The message may have gone to a different channel. Check it, or try another channel.')

@@ -9,6 +9,8 @@ import type { SetupSession } from '../session.ts'
 
 export const SEND_TIMEOUT_MS = 60_000
 
+type RingResult = 'sounded' | 'silent' | 'lost'
+
 /** Sends a test through a channel of the draft, without the help of a running watchdog. */
 export async function sendTestMessage(
   session: SetupSession,
@@ -30,37 +32,61 @@ function openChannel(session: SetupSession, name: string) {
   return createConfiguredChannel(channel)
 }
 
-/** Offers a ring through each of these channels that reaches a phone. A script never wakes anyone. */
-export async function offerTestRing(
-  session: SetupSession,
-  names: readonly string[],
-  ringByDefault: boolean,
-): Promise<void> {
-  const { dialogue, options } = session
-  if (options.yes === true || !dialogue.canPrompt) return
+/** A script never wakes anyone. */
+export function mayRing({ dialogue, options }: SetupSession): boolean {
+  return dialogue.canPrompt && options.yes !== true
+}
+
+/** Returns how to let the channel's rings through at night, or undefined if it must not get a test ring now. */
+export async function findRingAdvice(session: SetupSession, name: string): Promise<string | undefined> {
+  if (!mayRing(session)) return undefined
+  const { notifier, policy } = await openChannel(session, name)
+  await notifier.close()
+  return policy.ringAdvice
+}
+
+/** Offers a ring through each of these configured channels that reaches a phone. */
+export async function offerTestRing(session: SetupSession, names: readonly string[]): Promise<void> {
+  const { dialogue } = session
   for (const name of names) {
-    const { notifier, policy } = await openChannel(session, name)
-    await notifier.close()
-    if (policy.ringAdvice === undefined) continue
-    if (await dialogue.confirm(`Send a test ring through ${name}? Set your phone as you do at night.`, ringByDefault))
-      await ringUntilHeard(session, name, policy.ringAdvice)
-    else suggestRingingLater(session)
+    const advice = await findRingAdvice(session, name)
+    if (advice === undefined) continue
+    if (!(await dialogue.confirm(`Send a test ring through ${name}? Set your phone as you do at night.`, false)))
+      suggestRingingLater(session)
+    else if ((await ring(session, name, advice)) !== 'sounded') await ringAgain(session, name, advice)
   }
 }
 
-async function ringUntilHeard(session: SetupSession, name: string, advice: string): Promise<void> {
+/** Asks about the ring that a new channel has accepted as its test, and returns whether that has arrived. */
+export async function confirmFirstRing(session: SetupSession, name: string, advice: string): Promise<boolean> {
+  const result = await askAboutRing(session, advice)
+  if (result === 'silent') await ringAgain(session, name, advice)
+  return result !== 'lost'
+}
+
+async function askAboutRing({ dialogue }: SetupSession, advice: string): Promise<RingResult> {
+  const result = await dialogue.select('A test ring was sent. Did your phone sound?', [
+    { value: 'sounded', label: 'Yes' },
+    { value: 'silent', label: 'It arrived without a sound' },
+    { value: 'lost', label: 'Nothing arrived' },
+  ])
+  if (result === 'sounded') dialogue.print('plain', `Make sure that it also sounds at night. ${advice}`)
+  if (result === 'silent') dialogue.print('plain', `Check that it is not muted. ${advice}`)
+  return result
+}
+
+async function ring(session: SetupSession, name: string, advice: string): Promise<RingResult> {
+  const outcome = await sendTestMessage(session, name, { ring: true })
+  if (outcome.ok) return askAboutRing(session, advice)
+  session.dialogue.print('error', `The ring was not accepted: ${stripFinalPeriod(outcome.sentence)}.`)
+  return 'lost'
+}
+
+async function ringAgain(session: SetupSession, name: string, advice: string): Promise<void> {
   const { dialogue } = session
-  do {
-    const outcome = await sendTestMessage(session, name, { ring: true })
-    if (outcome.ok) {
-      const hasSounded = await dialogue.confirm('A ring was sent. Did your phone sound?', true)
-      dialogue.print(
-        'plain',
-        `${hasSounded ? 'Make sure that it also sounds at night.' : 'Check that it is not muted.'} ${advice}`,
-      )
-      if (hasSounded) return
-    } else dialogue.print('error', `The ring was not accepted: ${stripFinalPeriod(outcome.sentence)}.`)
-  } while (await dialogue.confirm('Ring again?', true))
+  while (await dialogue.confirm('Ring again?', true)) {
+    if ((await ring(session, name, advice)) === 'sounded') return
+  }
   dialogue.print('warning', `${name} is kept, but it may not wake you.`)
   suggestRingingLater(session)
 }

@@ -1,0 +1,106 @@
+import { setTimeout } from 'node:timers/promises'
+import type { GuestApplicationsView } from '../../api/applications.ts'
+import { MINUTE_MS } from '../../core/time.ts'
+import type { Client, Reply } from '../client.ts'
+import { requesterName } from '../orders.ts'
+import { createSessionClient, POLL_INTERVAL_MS } from './running-watchdog.ts'
+import type { SetupSession } from './session.ts'
+
+/** The scan does not end while Proxmox cannot be read. */
+const MAX_WAIT_MS = 6 * MINUTE_MS
+
+const toGuestKey = ({ cluster, guest }: GuestApplicationsView) => `${cluster}/${guest}`
+
+/**
+ * Waits for the first scan, and asks about the applications that have no answer yet. The running watchdog stores the
+ * answers at once, as it does those from the page.
+ */
+export async function askAboutApplications(session: SetupSession): Promise<void> {
+  const { dialogue } = session
+  const client = createSessionClient(session)
+  const later = `Applications only warn until you let them ring, on the page or with: ${session.command('setup act')}`
+  let reply = await client.call('applications')
+  const isScanning = reply.ok && reply.value.firstScan !== undefined
+  if (isScanning) {
+    if (!(await dialogue.wait(followFirstScan(client))))
+      return dialogue.print('warning', `The search goes on. ${later}`)
+    reply = await client.call('applications')
+  }
+  if (!reply.ok) return dialogue.print('warning', `The applications could not be read. ${reply.sentence}`)
+  if (reply.value.firstScan !== undefined)
+    return dialogue.print(
+      'warning',
+      `The search is taking long, and goes on. The page shows what it waits for. ${later}`,
+    )
+  const guests = reply.value.guests.filter(({ applications }) => applications.some(({ isUnanswered }) => isUnanswered))
+  if (guests.length === 0) {
+    if (isScanning) dialogue.print('warning', `No application is watched yet, and the page says why. ${later}`)
+    return
+  }
+  await askWhichRing(session, guests)
+  await askWhichRestart(session, guests)
+}
+
+async function* followFirstScan(client: Client): AsyncIterable<string> {
+  for (let waitedMs = 0; waitedMs < MAX_WAIT_MS; waitedMs += POLL_INTERVAL_MS) {
+    const reply = await client.call('applications')
+    const scan = reply.ok ? reply.value.firstScan : undefined
+    if (scan === undefined) return
+    const progress = scan.totalGuests === 0 ? 'reading Proxmox' : `${scan.scannedGuests} of ${scan.totalGuests} guests`
+    yield `Looking for applications: ${progress}`
+    await setTimeout(POLL_INTERVAL_MS)
+  }
+}
+
+async function askWhichRing(session: SetupSession, guests: readonly GuestApplicationsView[]): Promise<void> {
+  const { cli, dialogue } = session
+  const choices = guests.flatMap((view) =>
+    view.applications
+      .filter(({ isUnanswered }) => isUnanswered)
+      .map(({ id, title }) => ({
+        value: `${toGuestKey(view)}/${id}`,
+        label: `${title} in ${labelGuest(session, view)}`,
+        application: { cluster: view.cluster, guest: view.guest, id },
+      })),
+  )
+  const ringing = await dialogue.multiselect(
+    'Which applications should ring if they die? The others only warn.',
+    choices,
+    {
+      initialValue: choices.map(({ value }) => value),
+    },
+  )
+  const answers = choices.map(({ value, application }) => ({ ...application, rings: ringing.includes(value) }))
+  const body = { answers, by: requesterName(cli.env) }
+  printReply(session, await createSessionClient(session).call('confirmApplications', { body }))
+}
+
+async function askWhichRestart(session: SetupSession, guests: readonly GuestApplicationsView[]): Promise<void> {
+  const { cli, dialogue } = session
+  const candidates = guests.filter(({ restart }) => restart.canBeAllowed)
+  if (candidates.length === 0) return
+  dialogue.print(
+    'plain',
+    'A reboot cures many a dead application. The watchdog can try one before it rings, five minutes after a warning. It leaves a guest alone while another of its applications still answers, unless you mark the dead one as essential on the page.',
+  )
+  const allowed = await dialogue.multiselect(
+    'Which guests may be restarted first?',
+    candidates.map((view) => ({ value: toGuestKey(view), label: labelGuest(session, view) })),
+    { initialValue: [] },
+  )
+  const chosen = candidates.filter((view) => allowed.includes(toGuestKey(view)))
+  if (chosen.length === 0) return
+  const body = { guests: chosen.map(({ cluster, guest }) => ({ cluster, guest })), by: requesterName(cli.env) }
+  printReply(session, await createSessionClient(session).call('allowRestarts', { body }))
+}
+
+function labelGuest(session: SetupSession, { title, cluster }: GuestApplicationsView): string {
+  return session.configuration().proxmox.length > 1 ? `${title} of ${cluster}` : title
+}
+
+function printReply({ dialogue }: SetupSession, reply: Reply<{ ok: boolean; sentence: string }>): void {
+  const { ok, sentence } = reply.ok ? reply.value : reply
+  if (ok) dialogue.print('good', sentence)
+  else
+    dialogue.print('error', `Your answer was not saved. ${sentence} You can give it on the page, under Applications.`)
+}
