@@ -22,7 +22,7 @@ Creates a container on this Proxmox VE node, installs proxmox-watchdog in it,
 creates its API token and continues with `proxmox-watchdog setup`.
 It also offers a package that lets this node repair itself.
 Run it again to upgrade that container, or to finish after a failure.
-It prompts for missing options.
+It asks for the address, and lets you change what it proposes.
 
   --package FILE     the .deb file or its HTTPS URL (default: that of this
                      script's release; without a release, the newest one next
@@ -101,6 +101,19 @@ ask() {
     say "$wrong"
     value=''
   done
+}
+
+# Takes the arguments of `ask`, but prompts only if the default is invalid.
+propose() {
+  [[ ${!1} || $("$4" "$3") ]] || printf -v "$1" %s "$3"
+  ask "$@"
+}
+
+# Takes the arguments of `ask`, and prompts with the present value as the default.
+ask_again() {
+  local present=${!1:-$3}
+  printf -v "$1" %s ''
+  ask "$1" "$2" "$present" "$4"
 }
 
 confirm() {
@@ -331,7 +344,7 @@ find_node_package() {
 
 offer_node_package() {
   if ! find_node_package; then
-    say "The package that lets $node repair itself is not offered, because ${NODE_PACKAGE}_${version}_all.deb is not available beside the watchdog's package. docs/one-node.md says how to add it later."
+    say "The package that lets $node repair itself is not offered, because ${NODE_PACKAGE}_${version}_all.deb is not available beside the watchdog's package. docs/setup.md says how to add it later."
     return
   fi
   cat <<END
@@ -375,7 +388,7 @@ install_node_package() {
     [[ $dry_run ]] || $NODE_PACKAGE status | grep -v '^off ' | fold -s -w 80
   else
     dpkg --purge $NODE_PACKAGE &>/dev/null
-    say "The node package was not installed (see the error above). The watchdog works without it, and docs/one-node.md says how to add it later."
+    say "The node package was not installed (see the error above). The watchdog works without it, and docs/setup.md says how to add it later."
   fi
 }
 
@@ -498,6 +511,11 @@ finish_installation() {
   # The service has started without these privileges, and would report them as missing until it checks again.
   inside systemctl try-restart proxmox-watchdog || die "The watchdog did not restart. To see why, run:
   pct exec $id -- journalctl -u proxmox-watchdog"
+  # The installation is whole from here on, however the owner leaves the last questions.
+  trap : INT
+  trap - TERM HUP
+  attach proxmox-watchdog setup --after-grant || say "To answer the remaining questions later, run:
+  pct exec $id -- proxmox-watchdog setup act"
   say "The installation is complete. The watchdog's commands work inside its container. To enter it, run:
   pct enter $id"
 }
@@ -592,12 +610,10 @@ wrong_id() {
     echo "The ID $1 is taken by another guest."
   fi
 }
-ask id 'Container ID' "$(pvesh get /cluster/nextid)" wrong_id
 
 wrong_name() {
   [[ $1 =~ ^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$ ]] || echo "$1 is not a valid host name. Use only letters, digits and hyphens."
 }
-ask name 'Host name' proxmox-watchdog wrong_name
 
 # Shared storage is never the default, because the watchdog would hang whenever that storage does. Proxmox marks network
 # storage as shared by itself; a directory or volume group can be marked by its owner.
@@ -613,15 +629,22 @@ wrong_storage() {
     echo "$1 cannot store containers on $node. Choose one of: ${storages//$'\n'/, }."
   fi
 }
-ask storage "Storage, preferably local to the node (${storages//$'\n'/, })" "${unshared%%$'\n'*}" wrong_storage
-! among "$storage" "$shared" || say "$storage is shared, so the watchdog will hang whenever that storage does."
 
 bridges=$(api "/nodes/$node/network" --type any_bridge | field iface | sort)
 [[ $bridges ]] || die "$node has no network bridge."
 read -r _ _ router _ bridge_there _ < <(ip -4 route show default)
 wrong_bridge() { among "$1" "$bridges" || echo "$node has no bridge $1. Choose one of: ${bridges//$'\n'/, }."; }
 among "${bridge_there:-}" "$bridges" || bridge_there=${bridges%%$'\n'*}
-ask bridge "Bridge (${bridges//$'\n'/, })" "$bridge_there" wrong_bridge
+
+# $1 is `propose` or `ask_again`.
+choose_container() {
+  $1 id 'Container ID' "$(pvesh get /cluster/nextid)" wrong_id
+  $1 name 'Host name' proxmox-watchdog wrong_name
+  $1 storage "Storage, preferably local to the node (${storages//$'\n'/, })" "${unshared%%$'\n'*}" wrong_storage
+  ! among "$storage" "$shared" || say "$storage is shared, so the watchdog will hang whenever that storage does."
+  $1 bridge "Bridge (${bridges//$'\n'/, })" "$bridge_there" wrong_bridge
+}
+choose_container propose
 
 # Sets `number` to the numeric value of the IPv4 address $1, or fails if the address is invalid.
 read_ip() {
@@ -645,7 +668,6 @@ wrong_address() {
     fi
   fi
 }
-ask address 'IPv4 address, preferably a static one such as 192.168.1.50/24, or dhcp' dhcp wrong_address
 
 wrong_gateway() {
   local number own shift=$((32 - ${address#*/}))
@@ -656,12 +678,16 @@ wrong_gateway() {
     echo "The gateway $1 must be a different address in the subnet of $address."
   fi
 }
-if [[ $address == dhcp ]]; then
-  [[ ! $gateway ]] || die 'With dhcp the gateway comes from the DHCP server: omit --gateway, or pass --address.'
-else
+
+# $1 is `ask` or `ask_again`.
+choose_address() {
+  $1 address 'IPv4 address, preferably a static one such as 192.168.1.50/24, or dhcp' dhcp wrong_address
+  [[ $address != dhcp ]] || return 0
   [[ ! $(wrong_gateway "${router:-}") ]] || router=''
-  ask gateway Gateway "$router" wrong_gateway
-fi
+  $1 gateway Gateway "$router" wrong_gateway
+}
+choose_address ask
+[[ $address != dhcp || ! $gateway ]] || die 'With dhcp the gateway comes from the DHCP server: omit --gateway, or pass --address.'
 
 wrong_size() { [[ $1 =~ ^[1-9][0-9]{0,6}$ ]] || echo "$1 is not a valid size. Enter a number without a unit."; }
 wrong_memory() {
@@ -674,8 +700,20 @@ memory=${memory:-512} disk=${disk:-4}
 [[ ! $vlan || $vlan =~ ^[1-9][0-9]{0,3}$ && $vlan -le 4094 ]] || die "$vlan is not a valid VLAN tag. Use a number from 1 to 4094."
 
 choose_node_package
-say "Container $id ($name) on $node: $disk GiB on $storage, $memory MiB, $address on $bridge, proxmox-watchdog $version. It will get an API token for $API_USER.${node_package:+ $node will get the node package.}"
-confirm
+
+wrong_decision() { [[ ${1,,} =~ ^(y|yes|continue|c|change|n|no)$ ]] || echo 'Answer y, c or n.'; }
+while true; do
+  say "Container $id ($name) on $node: $disk GiB on $storage, $memory MiB, $address on $bridge, proxmox-watchdog $version. It will get an API token for $API_USER.${node_package:+ $node will get the node package.}"
+  decision=''
+  ask decision 'Continue or change? (y continues, c changes, n cancels)' y wrong_decision
+  case ${decision,,} in
+    y | yes | continue) break ;;
+    n | no) die 'Nothing was changed.' ;;
+  esac
+  choose_container ask_again
+  choose_address ask_again
+  [[ $address != dhcp ]] || gateway=''
+done
 
 # --- Use an existing Debian template, or download the newest one ---
 

@@ -25,7 +25,7 @@ const DOWNLOADS = `/owner/watchdog/releases/download/v${VERSION}/`
 const { steps } = parse(readFileSync(new URL('../../.github/workflows/release.yml', import.meta.url), 'utf8')).jobs
   .packages
 /** The node, ID, name, storage, bridge and address. */
-const DEFAULTS = Array(6).fill('\n')
+const DEFAULTS = Array(2).fill('\n')
 
 /** Serves the files in `packages` as GitHub does, which redirects each download to an address without the file's name. */
 async function serve(packages, keyPair) {
@@ -127,10 +127,9 @@ describe.skipIf(skipReason)(`the installer of a release${skipReason}`, () => {
     expect(read('log')).not.toMatch(/^dpkg /m)
   })
 
-  // test/setup/first-evening.test.ts counts the other twelve answers of the first evening.
-  test('on a single node with a static address, the installer takes eight answers', async () => {
+  test('on a single node with a static address, the installer takes four answers', async () => {
     have({ nodes: ['pve1'] })
-    const answers = ['', '', '', '', '192.168.1.50/24', '', 'y', 'y'].map((answer) => `${answer}\n`)
+    const answers = ['192.168.1.50/24', '', 'y', 'y'].map((answer) => `${answer}\n`)
     expect(await (await publish()).run([], answers)).toMatchObject({ status: 0, left: [] })
   })
 

@@ -84,6 +84,9 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     const answers = [
       'pve7',
       '',
+      '',
+      'what',
+      'c',
       '100',
       '',
       'my watchdog',
@@ -110,6 +113,12 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
       Node to host it (pve1, pve2) [pve1]: pve7
       Unknown node pve7. Choose one of: pve1, pve2.
       Node to host it (pve1, pve2) [pve1]:
+      IPv4 address, preferably a static one such as 192.168.1.50/24, or dhcp [dhcp]:
+      Container 101 (proxmox-watchdog) on pve1: 4 GiB on local-lvm, 512 MiB, dhcp on
+      vmbr0, proxmox-watchdog 0.2.0. It will get an API token for watchdog@pve.
+      Continue or change? (y continues, c changes, n cancels) [y]: what
+      Answer y, c or n.
+      Continue or change? (y continues, c changes, n cancels) [y]: c
       Container ID [101]: 100
       The ID 100 is taken by another guest.
       Container ID [101]:
@@ -133,7 +142,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
       Gateway [192.168.1.1]: 192.168.1.1
       Container 101 (watchdog) on pve1: 4 GiB on local-lvm, 512 MiB, 192.168.1.50/24
       on vmbr1, proxmox-watchdog 0.2.0. It will get an API token for watchdog@pve.
-      Continue? [Y/n] y
+      Continue or change? (y continues, c changes, n cancels) [y]: y
 
       Container 101 (watchdog) is running at 192.168.1.50.
       Granting the privileges that the chosen features need.
@@ -205,6 +214,40 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     expect(read('root-100/restarted-with')).toBe(read('access'))
     expect(existsSync(join(node, 'root-100/new-token'))).toBe(false)
     expect(out + read('log')).not.toContain('5ec2e7')
+    expect(read('root-100/scanned-with')).toBe(read('access'))
+  })
+
+  test.each([
+    ['reaches only setup', 'ctrl-c-in-scan'],
+    ['reaches the installer too', 'slow-scan'],
+  ])('a Ctrl-C in the last questions that %s leaves a whole installation', async (_, fault) => {
+    have({ faults: [fault] })
+    const { status, out } = await converse([], ['\n', '\n', '\n', '\x03'])
+    expect(out).toMatch(/pct exec 100 -- proxmox-watchdog setup act\nThe installation is complete/)
+    expect(status).toBe(0)
+    expect(guest('100')).toMatch(/^status: running$/m)
+    expect(read('root-100/restarted-with')).toBe(read('access'))
+    expect(existsSync(join(node, 'root-100/new-token'))).toBe(false)
+  })
+
+  // test/setup/first-evening.test.ts counts the other eleven answers of the first evening.
+  test('on a single node with DHCP, the installer takes three answers, that about the node package included', async () => {
+    have({ nodes: ['pve1'] })
+    const { status, out, left } = await converse([], ['\n', 'n\n', '\n'], { from: script })
+    expect(out).toMatch(/IPv4 address.*Install it on pve1.*Continue or change.*installation is complete/s)
+    expect({ status, left }).toEqual({ status: 0, left: [] })
+  })
+
+  test('an owner who changes a static address to DHCP gets no gateway, and one who cancels gets nothing', async () => {
+    const answer = (...lines) =>
+      converse(
+        ['--node', 'pve1', '--address', '192.168.1.50/24'],
+        lines.map((line) => `${line}\n`),
+      )
+    expect(await answer('', 'n')).toMatchObject({ status: 1, left: [] })
+    expect(changes()).toEqual([])
+    expect(await answer('', 'c', '', '', '', '', 'dhcp', '')).toMatchObject({ status: 0, left: [] })
+    expect(guest('100')).toMatch(/^net0: name=eth0,bridge=vmbr0,ip=dhcp$/m)
   })
 
   test.each([
