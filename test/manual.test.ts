@@ -54,15 +54,15 @@ describe('the README', () => {
 
   test('the message in the README is a silent post of an ordinary night, up to its footer', () => {
     const [, quoted] = /```text\n(.*?)```/s.exec(readme) ?? []
-    expect(messages.get('hang lone/outside')).toContain(`silent]\n${quoted}Since `)
+    expect(toProse(messages.get('guest-killed lone/outside'))).toContain(toProse(`silent]\n${quoted}Since `))
   })
 
   test('the table in the README gives the slowest night of each failure on the plain sites', () => {
     expect(/^\| what happens .*\n.*\n([\s\S]*?)\n\n/m.exec(readme)?.[1]?.split('\n')).toEqual([
-      `| A node hangs | stays down | back in ${formatTime(/^hang /)} |`,
       `| After a blackout, the NAS boots last | its guests stay off | back in ${formatTime(/^blackout-10s-nas /)} |`,
       `| A guest is killed for lack of memory | stays off without HA | back in ${formatTime(/^guest-killed /)} |`,
       `| An application dies in a running guest | stays dead | guest restarted after ${formatTime(/^app-dies /)}, if you allow it |`,
+      `| A node hangs | stays down | back in ${formatTime(/^hang /)}, with a smart plug |`,
       '| The power fails for 7 minutes | keeps running | keeps running |',
       `| The power fails for 20 minutes | keeps running | guests shut down, back ${formatTime(/^ups-20min/)} after the power |`,
       '| A worn battery dies while it shows a third | your guests crash | your guests are shut down in time |',
