@@ -81,6 +81,7 @@ const firstScanSchema = z
 
 export const applicationCountsSchema = z.object({
   watched: z.int(),
+  unanswered: z.int().optional().describe('the watched applications that have `isUnanswered`, if any'),
   portOnly: z.int().optional().describe('the watched applications whose probe only opens a connection'),
   redirectOrLoginOnly: z.int().optional().describe('the others that answer with a redirect or a login prompt, if any'),
   down: z.int(),

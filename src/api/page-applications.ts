@@ -10,10 +10,10 @@ export type ApplicationRow = ApplicationView & {
 
 export type GuestApplicationRows = Omit<GuestApplicationsView, 'applications'> & {
   readonly applications: readonly ApplicationRow[]
-  /** How many of them "Confirm all" covers. */
+  /** How many of them "Let them ring" covers. */
   readonly confirmableCount: number
   /** Whether "Allow restarts" lists the guest. */
   readonly isConsentOffered: boolean
 }
 
-export type ApplicationList = { readonly guests: readonly GuestApplicationRows[] }
+export type ApplicationList = { readonly guests: readonly GuestApplicationRows[]; readonly isFirstScan?: boolean }

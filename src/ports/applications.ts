@@ -1,6 +1,7 @@
 import type { Hold } from '../core/codes.ts'
 import type { ApplicationChoice, ChoiceFailure, RingAnswer } from '../core/guests/applications/choices.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
+import type { FirstScanProgress } from '../core/state/features/applications.ts'
 import type { GuestOrderRequest } from './guest-orders.ts'
 import type { OrderResponse } from './updates.ts'
 
@@ -15,6 +16,8 @@ export type RestartPreview = { readonly hold?: Hold; readonly warnings: readonly
 /** Carries out what an operator chooses about the applications of a guest. */
 export interface ApplicationChoices {
   choose(request: GuestOrderRequest & { readonly by: string }, choice: ApplicationChoice): ChoiceOutcome
+  /** Returns the progress of the clusters whose first scan is under way, after which there is something to choose. */
+  getFirstScan(): FirstScanProgress | undefined
   confirmAll(by: string): ChoiceOutcome
   answer(answers: readonly (GuestOrderRequest & RingAnswer)[], by: string): ChoiceOutcome
   allowRestarts(guests: readonly GuestOrderRequest[], by: string): ChoiceOutcome

@@ -51,6 +51,12 @@ test('a round probes the 200 applications that have waited longest, and all that
 
 test('a round scans 5 of 1,000 new guests, and reads the addresses of 200', () => {
   const guests = listOf(1_000, () => GUEST)
-  expect(selectGuestsToScan(guests, () => false)).toHaveLength(5)
+  expect(
+    selectGuestsToScan(
+      guests,
+      () => false,
+      () => false,
+    ),
+  ).toHaveLength(5)
   expect(selectNetworksToRead(guests)).toHaveLength(200)
 })

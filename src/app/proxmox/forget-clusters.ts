@@ -51,10 +51,12 @@ function listGuestChanges(configured: readonly string[], { state, now }: ForgetC
 
 function listMetaChanges(configured: readonly string[], state: State): ServiceChange[] {
   const meta = getMeta(state)
-  if (Object.keys(meta.clusterSizes ?? {}).every((cluster) => configured.includes(cluster))) return []
+  if (Object.keys({ ...meta.clusterSizes, ...meta.firstScans }).every((cluster) => configured.includes(cluster)))
+    return []
   const pickConfigured = <T>(values: Readonly<Record<string, T>> = {}) =>
     Object.fromEntries(Object.entries(values).filter(([cluster]) => configured.includes(cluster)))
   const clusterSizes = pickConfigured(meta.clusterSizes)
   const clusterNodes = pickConfigured(meta.clusterNodes)
-  return [{ collection: 'meta', key: 'meta', value: { ...meta, clusterSizes, clusterNodes } }]
+  const firstScans = meta.firstScans && pickConfigured(meta.firstScans)
+  return [{ collection: 'meta', key: 'meta', value: { ...meta, clusterSizes, clusterNodes, firstScans } }]
 }

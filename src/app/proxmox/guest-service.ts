@@ -66,6 +66,14 @@ export class GuestService {
     choose: ({ cluster, guest, by }, choice) =>
       this.getMonitor(cluster)?.applications.choose(guest, choice, by) ??
       failure('not-found', `There is no cluster named ${cluster}.`),
+    getFirstScan: () => {
+      const scans = this.#monitors().flatMap(({ applications }) => applications.firstScan.getProgress() ?? [])
+      if (scans.length === 0) return undefined
+      return {
+        scannedGuests: scans.reduce((sum, { scannedGuests }) => sum + scannedGuests, 0),
+        totalGuests: scans.reduce((sum, { totalGuests }) => sum + totalGuests, 0),
+      }
+    },
     confirmAll: (by) => {
       const targets = this.#monitors().flatMap(({ applications }) => applications.planConfirmations())
       return answerApplications(targets, { ...this.#deps, journal: this.#deps }, by)

@@ -21,6 +21,7 @@ import { SEVERITIES_BY_URGENCY } from '../../core/alert-catalog/severity.ts'
 import { summarizeApplications } from '../../core/checks/guests/application-results.ts'
 import { sanitizeLine } from '../../core/escape.ts'
 import { formatCount, formatList, limitLines, stripFinalPeriod } from '../../core/format.ts'
+import { adviseOnUnanswered } from '../../core/guests/applications/wording.ts'
 import { maxValue } from '../../core/large-arrays.ts'
 import { wrap } from '../../core/layout.ts'
 import { formatProgressText } from '../../core/problems/format.ts'
@@ -193,7 +194,11 @@ function watchdogHealthLines(status: Status, { paint, columns }: Canvas): string
 
 function applicationLines({ applications }: Status, { paint, columns }: Canvas): string[] {
   if (applications === undefined) return []
-  return [paint(applications.down > 0 ? 'yellow' : undefined, wrap(summarizeApplications(applications), columns, '  '))]
+  const { down, unanswered } = applications
+  return [
+    paint(down > 0 ? 'yellow' : undefined, wrap(summarizeApplications(applications), columns, '  ')),
+    ...(unanswered ? [paint('yellow', wrap(adviseOnUnanswered(unanswered), columns, '  '))] : []),
+  ]
 }
 
 /** Says in one line what is protected. Areas with the same state and command are named together. */

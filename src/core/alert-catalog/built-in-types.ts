@@ -148,6 +148,8 @@ export type AlertFacts = {
   readonly hosts?: readonly string[]
   /** Replaces the `forMs` of the alert, for a finding that is certain sooner or later than usual. */
   readonly forMs?: number
+  /** The technical end of a finding's sentence, which its alert gives after the first step. */
+  readonly details?: string
   /** Replaces the `firstStep` of a check's alert, for a finding whose remedy is known. */
   readonly firstStep?: string
   /** Set if the alert's VM is frozen because its own system has gone to sleep. */

@@ -1,6 +1,6 @@
 import type { PowerPlanImpact } from '../queries/plan-impact.ts'
 import type { LastReboots } from '../reboots/types.ts'
-import type { ApplicationReport, RestartOutlook, SecureUrl } from '../state/features/applications.ts'
+import type { ApplicationReport, FirstScanProgress, RestartOutlook, SecureUrl } from '../state/features/applications.ts'
 import type { LossCause, RepairOutlook } from '../state/features/guest-repairs.ts'
 import type { SignWait } from '../state/features/guests.ts'
 import type { ClockStep, Instant } from '../time.ts'
@@ -14,6 +14,7 @@ import type { ApiFailure } from './types.ts'
 
 /** What is known about the applications in a cluster's guests. */
 export interface ApplicationFacts {
+  readonly firstScan: { getProgress(): FirstScanProgress | undefined }
   isInUse(): boolean
   describe(guest: GuestModel): ApplicationReport
   /** Returns a function that predicts the restarts of a guest, by application. It returns none unless they are allowed. */

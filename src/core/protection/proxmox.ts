@@ -99,7 +99,9 @@ export function assessApplications(inputs: ProtectionInputs): Coverage {
   const command = isDiscoveryOff ? 'setup proxmox --watch-applications' : undefined
   const { watched = 0 } = countApplications(clusters) ?? {}
   if (watched === 0 && isDiscoveryOff) return { state: 'off', sentence: 'A dead application goes unnoticed.', command }
-  if (watched === 0) return { state: 'unknown', sentence: 'None is watched yet. The search takes at least an hour.' }
+  if (watched === 0 && clusters.some(({ evidence }) => evidence.applications?.firstScan.getProgress()))
+    return { state: 'unknown', sentence: 'The watchdog is looking for them.' }
+  if (watched === 0) return { state: 'unknown', sentence: 'None is watched yet. The Applications tab says why.' }
 
   const summary = `${formatCount(watched, 'application is', 'applications are')} watched.`
   const guests = clusters.flatMap((context) => listRestartableGuests(inputs, context))

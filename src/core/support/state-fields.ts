@@ -43,7 +43,7 @@ const ALERT_FACTS = {
   ...keys('hosts'),
   ...text('guestTitle', 'sharedSentence'),
   ...keep('forMs', 'orderFailedMs'),
-  ...text('firstStep'),
+  ...text('firstStep', 'details'),
   serial: 'serial',
   smartdMessages: 'omit',
   occurrenceId: 'omit',

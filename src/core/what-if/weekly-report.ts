@@ -10,6 +10,7 @@ import { type ApplicationCounts, summarizeApplications } from '../checks/guests/
 import type { NodeModel } from '../cluster/model-types.ts'
 import type { EventCode } from '../codes.ts'
 import { formatCount, formatDurationText, stripFinalPeriod, withoutFigures } from '../format.ts'
+import { adviseOnUnanswered } from '../guests/applications/wording.ts'
 import { summarizeContainers } from '../images/containers.ts'
 import type { CheckedContainer } from '../images/types.ts'
 import { getPresence } from '../power/presence/presence.ts'
@@ -122,12 +123,14 @@ export function buildWeeklyReport(input: WeeklyReportInput): WeeklyReport {
   )
   const awayHosts = downHosts.filter((host) => getPresence(state, host, input.now).excuse !== undefined)
   const outlook = summarizeReturn(state, input.risks)
+  const { unanswered } = input.applications ?? {}
   const concerns = [
     ...downHosts
       .filter((host) => !awayHosts.includes(host))
       .map(({ name }) => ({ severity: 'critical', sentence: `${name} is down.` })),
     ...listAlertConcerns({ ...input, firing }),
     ...findings.filter((finding) => !isUnwanted(finding)),
+    ...(unanswered ? [{ severity: 'warning', sentence: adviseOnUnanswered(unanswered) }] : []),
     ...open.map((risk) => ({ severity: risk.severity, sentence: describeRisk(risk) })),
     ...listAuditConcerns(input),
   ]

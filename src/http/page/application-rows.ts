@@ -16,6 +16,7 @@ import { currentClusters, getCheckContext } from '../views/cluster-models.ts'
 const GUESTS_PER_STEP = 100
 
 export async function buildApplicationList(daemon: Daemon): Promise<ApplicationList> {
+  const isFirstScan = daemon.applicationChoices?.()?.getFirstScan() !== undefined
   const guests: GuestApplicationRows[] = []
   for (const { model } of currentClusters(daemon)) {
     if (!getCheckContext(model).evidence.applications?.isInUse()) continue
@@ -25,7 +26,7 @@ export async function buildApplicationList(daemon: Daemon): Promise<ApplicationL
       guests.push(...model.guests.slice(start, start + GUESTS_PER_STEP).flatMap((guest) => buildRows(guest) ?? []))
     }
   }
-  return { guests }
+  return { guests, isFirstScan }
 }
 
 /** The rows do not use the cached reports, because they have to show a choice at once. */
@@ -37,16 +38,16 @@ export function createApplicationRowBuilder(daemon: Daemon, model: ClusterModel)
     if (facts === undefined || guest.template) return undefined
     const report = facts.describe(guest)
     const restarts = predictRestarts?.(guest)
+    const unansweredIds = listConfirmableIds(report)
     const applications = report.applications.map((application) => {
       const { id, name, url } = application
       const outlook = predictFailure(report, application, restarts?.get(id), (alert) => isDelivered(alert, guest, id))
-      return { ...toApplicationView(application, model.at), name, url, outlook }
+      return { ...toApplicationView(application, model.at, unansweredIds), name, url, outlook }
     })
-    const confirmableCount = listConfirmableIds(report).length
     return {
       ...toGuestView(model, { ...report, guest, applications: [] }),
       applications,
-      confirmableCount,
+      confirmableCount: unansweredIds.length,
       isConsentOffered: isConsentOffered(report),
     }
   }

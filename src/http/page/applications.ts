@@ -20,7 +20,7 @@ import type { PreviewDetails } from './preview-order.ts'
 // This file offers and previews the page's actions on applications.
 
 const describeRing = (downAfterMs: number | undefined) =>
-  `If it fails for ${formatDownAfter(downAfterMs)}, you will get a critical alert.`
+  `If it fails for ${formatDownAfter(downAfterMs)}, your phone will ring.`
 
 function findRecord(state: State, { source, labels }: Incident) {
   const isOwn = source === 'own' && isApplicationAlert(labels.alertname)
@@ -126,7 +126,7 @@ export function previewApplicationChoice(daemon: Daemon, request: ApplicationCho
 function previewUndoneConfirmation(subject: string, { state, isEssential }: ApplicationView): PreviewDetails {
   return {
     will: [
-      `A failure of ${subject} will give one warning instead of a critical alert.`,
+      `A failure of ${subject} will give one warning and will not ring.`,
       ...(isEssential ? ['It will no longer be essential.'] : []),
     ],
     against: state === 'down' ? ['Its open alert stays as it is, until it answers or you stop watching it.'] : [],

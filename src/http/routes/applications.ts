@@ -6,7 +6,9 @@ import { errorResponse, parseJsonBody } from '../responses.ts'
 import { listApplicationViews } from '../views/applications.ts'
 
 export function addApplicationReadRoute(app: Hono, daemon: Daemon): void {
-  app.get(ROUTES.applications.path, (context) => context.json({ guests: listApplicationViews(daemon) }))
+  app.get(ROUTES.applications.path, (context) =>
+    context.json({ guests: listApplicationViews(daemon), firstScan: daemon.applicationChoices?.()?.getFirstScan() }),
+  )
 }
 
 export function addApplicationChoiceRoutes(app: Hono, daemon: Daemon): void {

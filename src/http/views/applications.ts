@@ -47,10 +47,7 @@ export function toGuestView({ cluster, at }: ClusterModel, report: GuestReport):
     address,
     isAddressConfirmed,
     notWatched: mapDefined(report.notWatched, toReason),
-    applications: report.applications.map((application) => ({
-      ...toApplicationView(application, at),
-      isUnanswered: unansweredIds.includes(application.id) || undefined,
-    })),
+    applications: report.applications.map((application) => toApplicationView(application, at, unansweredIds)),
     downAfterMs: report.downAfterMs,
     restart: {
       isAllowed: report.mayRestart,
@@ -65,7 +62,11 @@ export function toGuestView({ cluster, at }: ClusterModel, report: GuestReport):
 }
 
 /** The path is left out, because its query may hold a secret. The ID has the rest of it. */
-export function toApplicationView(application: ApplicationStatus, now: Instant): ApplicationView {
+export function toApplicationView(
+  application: ApplicationStatus,
+  now: Instant,
+  unansweredIds: readonly string[],
+): ApplicationView {
   const {
     id,
     title,
@@ -85,6 +86,7 @@ export function toApplicationView(application: ApplicationStatus, now: Instant):
     origin,
     state,
     isEssential,
+    isUnanswered: unansweredIds.includes(id) || undefined,
     detail: describeLastProbe(application),
     downSince,
     watchesOnly: application.watchesOnly,

@@ -27,6 +27,8 @@ export type AssessedGuest = {
   /** True if its applications are not probed for an everyday reason, such as a backup. */
   readonly isExcused: boolean
   readonly runsWatchdog: boolean
+  /** The names of its applications that fail, but not for long enough to be down. */
+  readonly failingApplications: readonly string[]
 }
 
 const EVERYDAY_EXCUSES: readonly unknown[] = ['locked', 'task', 'not-leader']
@@ -46,7 +48,15 @@ export function assessGuests(daemon: Daemon, model: ClusterModel, problems: read
     isWatched: !isSilenced(row),
     isExcused: isUp(row) && EVERYDAY_EXCUSES.includes(reports.get(row.vmid)?.excuse?.code),
     runsWatchdog: ownGuests.some(({ vmid }) => vmid === row.vmid),
+    failingApplications: isUp(row) ? listFailingApplications(reports.get(row.vmid)) : [],
   }))
+}
+
+function listFailingApplications(report: GuestReport | undefined): string[] {
+  if (report === undefined) return []
+  return report.applications
+    .filter((application) => application.state === 'failing' && !isOffByHabit(application))
+    .map(({ name, host, id }) => `${name ?? host ?? `Port ${id}`} in ${report.guest.name}`)
 }
 
 function buildTile(row: GuestRow, report: GuestReport | undefined, problem: ProblemRow | undefined): GuestTile {

@@ -11,6 +11,7 @@ import { PowerStrips } from './power-strip.tsx'
 import { Notices, Problems } from './problems.tsx'
 import { RecoveryCard } from './recovery.tsx'
 import { RisksCard } from './risks.tsx'
+import { UnansweredApplications } from './unanswered-applications.tsx'
 import { isUpdating, PatchingCard, UpdatesCard } from './updates.tsx'
 import { UpsCard } from './ups.tsx'
 
@@ -77,6 +78,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
   return (
     <>
       <Problems {...overview} />
+      <UnansweredApplications count={overview.unansweredApplications} />
       {updating && updatesCard}
       {!manyHosts && hostList}
       <GuestsCard {...overview} />

@@ -19,16 +19,15 @@ const STATE_BADGES = {
   off: ['unknown', 'off'],
   down: ['critical', 'down'],
   unknown: ['unknown', 'unknown'],
-  learning: ['info', 'just found'],
+  learning: ['info', 'new'],
   ignored: ['unknown', 'not watched'],
 } as const
 
-const ORIGIN_LABELS = {
-  found: 'not confirmed',
-  confirmed: 'confirmed',
+/** The outlook says whether the others ring or only warn. */
+const ORIGIN_LABELS: Partial<Record<ApplicationRow['origin'], string>> = {
   added: 'added',
   configured: 'set in the configuration',
-} as const
+}
 
 const LIMIT_NOTES = {
   port: 'only the port is watched',
@@ -138,7 +137,7 @@ function ApplicationDetails({ view, application }: Props) {
 }
 
 function listChoices(application: ApplicationRow): ApplicationAction['choice'][] {
-  const { id, state, origin, isEssential, isDownAfterConfigured } = application
+  const { id, state, origin, isEssential, isDownAfterConfigured, isUnanswered } = application
   const deletion = origin === 'added' ? [{ do: 'delete', id } as const] : []
   if (state === 'ignored') return deletion
   const times = isDownAfterConfigured || state === 'learning' ? [] : [undefined, ...DOWN_AFTER_CHOICES_MS]
@@ -147,7 +146,7 @@ function listChoices(application: ApplicationRow): ApplicationAction['choice'][]
       .filter((time) => time !== application.downAfterMs)
       .map((downAfterMs) => ({ do: 'set-down-after', id, downAfterMs }) as const),
     { do: 'mark-essential', id, isEssential: !isEssential },
-    ...(origin === 'confirmed' ? [{ do: 'unconfirm', id } as const] : []),
+    ...(origin === 'confirmed' || isUnanswered ? [{ do: 'unconfirm', id } as const] : []),
     { do: 'stop-watching', id },
     ...deletion,
   ]

@@ -15,6 +15,7 @@ import { ApplicationLine } from './application-line.tsx'
 
 const HOW_TO_BEGIN =
   'No applications are watched. Add one on a guest’s screen, or run `proxmox-watchdog setup proxmox --watch-applications` to find them.'
+const FIRST_SCAN = 'The applications in your guests will appear here within a few minutes.'
 
 const MIN_ROWS_FOR_SEARCH = 16
 
@@ -32,7 +33,7 @@ export function ApplicationsScreen() {
         <div class="row">
           {confirmableCount > 0 && (
             <>
-              <p class="dim">{confirmableCount} to confirm</p>
+              <p class="dim">{confirmableCount} would not ring</p>
               <ActionButton action={{ order: 'confirm-applications' }} />
             </>
           )}
@@ -42,15 +43,16 @@ export function ApplicationsScreen() {
         </div>
       </div>
       <FetchedContent state={state}>
-        {({ guests }) => (
+        {({ guests, isFirstScan }) => (
           <>
-            {guests.length === 0 && (
+            {isFirstScan && <p>{FIRST_SCAN}</p>}
+            {guests.length === 0 && !isFirstScan && (
               <p>
                 <InlineText text={HOW_TO_BEGIN} />
               </p>
             )}
             <ApplicationLines guests={guests} />
-            <UnwatchedGuests guests={guests} />
+            {!isFirstScan && <UnwatchedGuests guests={guests} />}
           </>
         )}
       </FetchedContent>

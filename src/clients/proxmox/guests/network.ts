@@ -24,11 +24,12 @@ export async function readGuestNetwork(
     return failure('malformed-answer', 'The API returned the guest’s configuration in an unexpected format.')
   const hasPendingChanges = rows.some((row) => row.pending !== undefined || numberOrZero(row.delete) > 0)
   const hasVirtualCard = (config.macs ?? []).length > 0
-  const toOutcome = (addresses: readonly string[], error?: string): VmOutcome<GuestNetwork> => ({
+  const toOutcome = (addresses: readonly string[], error?: string, isWithheld?: true): VmOutcome<GuestNetwork> => ({
     ok: true,
     value: {
       addresses: addresses.slice(0, MAX_ADDRESSES).map(toCanonicalAddress),
       error,
+      isWithheld,
       hasVirtualCard,
       hasPendingChanges,
     },
@@ -37,7 +38,7 @@ export async function readGuestNetwork(
     return toOutcome(config.addresses, 'It has no guest agent that could report its address.')
   const reply = await get(type === 'lxc' ? 'interfaces' : 'agent/network-get-interfaces')
   if (!reply.ok && reply.code === 'forbidden')
-    return toOutcome(config.addresses, 'The API token may not ask it for its address.')
+    return toOutcome(config.addresses, 'The API token may not ask it for its address.', true)
   const cards = reply.ok ? asRows(type === 'lxc' ? reply.value : asRow(reply.value)?.result) : undefined
   if (cards === undefined)
     return toOutcome(

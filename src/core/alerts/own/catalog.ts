@@ -1,4 +1,4 @@
-import type { AlertDefinition, ObservedAlert } from '../../alert-catalog/built-in-types.ts'
+import type { AlertDefinition, AlertRecord, ObservedAlert } from '../../alert-catalog/built-in-types.ts'
 import type { BuiltInAlertName, CheckAlertName, OwnAlertName } from '../../alert-catalog/names.ts'
 import { DELIVERY_ALERTS, GUEST_ALERTS, INSTANCE_ALERTS, PREDICTION_ALERTS } from '../../alert-catalog/table.ts'
 import { CHECK_ALERTS, checkAlertSummary, type DeclaredAlert } from '../../checks/catalog.ts'
@@ -102,9 +102,15 @@ for (const [name, { firstStep }] of CHECK_ALERTS) {
       (subject, { guestTitle }) => checkAlertSummary(name, subject, guestTitle),
       'The problem is resolved.',
     ),
-    describe: (_context, _subject, record) =>
-      `${ensureFullStop(withoutFirstStep(getRaisedAlertDescription(record), firstStep))} ${record.raised?.facts?.firstStep ?? firstStep}`,
+    describe: (_context, _subject, record) => describeWithFirstStep(record, firstStep),
   })
+}
+
+function describeWithFirstStep(record: AlertRecord, usualStep: string): string {
+  const { firstStep = usualStep, details } = record.raised?.facts ?? {}
+  const sentence = ensureFullStop(withoutFirstStep(getRaisedAlertDescription(record), usualStep))
+  if (details === undefined || !sentence.endsWith(details)) return `${sentence} ${firstStep}`
+  return `${sentence.slice(0, -details.length)}${firstStep} ${details}`
 }
 
 /** Appends a period unless the text already ends with `.`, `!` or `?`. Error messages from Proxmox may lack one. */

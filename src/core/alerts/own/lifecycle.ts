@@ -78,6 +78,7 @@ export function raiseAlert(
       ...known,
       ...change,
       firstStep: facts?.firstStep,
+      details: facts?.details,
       sharedSentence: facts?.sharedSentence,
     }
     context.draft.put('alerts', key, { ...existing, raised: { ...existing.raised, sentence, facts: kept } })

@@ -4,6 +4,7 @@ import type { GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
 import { CONSOLE_TASKS, isRunning, isTaskForGuest } from '../../cluster/tasks.ts'
 import { capitalize, formatDurationText, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
+import { formatApplication } from '../../guests/applications/ports.ts'
 import type { ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import { findGuestById, isGuestListFresh } from '../frame/subjects.ts'
@@ -41,17 +42,30 @@ function findSuppression({ restart, excuse }: ReportedGuest, { down, isProvenDow
   return isProvenDown ? undefined : (excuse?.sentence ?? 'The application is being given time to recover.')
 }
 
-function describeFailures(
+/** Names what has failed. For one application this repeats the alert's summary, which a message then leaves out. */
+function describeFailures(reported: ReportedGuest, failed: readonly ApplicationStatus[], isMissing = false): string {
+  const { guest } = reported
+  const [only] = failed.length === 1 ? failed : []
+  const failure = only
+    ? `${formatSubjectTitle(reported, only)} ${isMissing ? 'has stopped answering' : 'is down'}.`
+    : `In ${formatGuestName(guest)}, ${formatShortList(failed.map(({ title }) => title))} do not answer.`
+  const remark = guest.frozen === 'suspended' ? ` The VM is asleep. To wake it, run qm resume ${guest.vmid}.` : ''
+  return `${failure}${describeExcess(failed)}${remark}`
+}
+
+function describeProbes(
   { guest, address, isAddressConfirmed }: ReportedGuest,
   failed: readonly ApplicationStatus[],
 ): string {
   const failures = [...Map.groupBy(failed, ({ detail = 'no answer' }) => stripFinalPeriod(detail))].map(
-    ([detail, some]) => `${formatShortList(some.map(({ title }) => title))}: ${detail}`,
+    ([detail, some]) =>
+      `${formatShortList(some.map((each) => formatApplication({ ...each, name: undefined })))}: ${detail}`,
   )
-  const place = address === undefined || failed.some(({ host }) => host !== undefined) ? '' : ` at ${address}`
-  const doubt = isAddressConfirmed ? '' : ' The guest has not confirmed that it still has this address.'
-  const remark = guest.frozen === 'suspended' ? ` The VM is asleep. To wake it, run qm resume ${guest.vmid}.` : doubt
-  return `The probes of ${formatGuestName(guest)}${place} fail for ${failures.join('; for ')}.${describeExcess(failed)}${remark}`
+  const target =
+    address === undefined || failed.some(({ host }) => host !== undefined) ? formatGuestName(guest) : address
+  const isInDoubt = !isAddressConfirmed && guest.frozen !== 'suspended'
+  const doubt = isInDoubt ? ' The guest has not confirmed that it still has this address.' : ''
+  return `The probes of ${target} fail for ${failures.join('; for ')}.${doubt}`
 }
 
 function describeExcess(failed: readonly ApplicationStatus[]): string {
@@ -168,15 +182,18 @@ function listFindings(
         isIntended ? ' Its console is open, so someone may be working on it.' : explainNoRestart(reported),
       ]
       const together = selected.filter((other) => other.down?.outageMs === down?.outageMs)
+      const failures = describeFailures(reported, together, !isWorthRinging(reported, application))
+      const details = describeProbes(reported, together)
       return {
         subject,
-        sentence: describeFailures(reported, together) + remarks.join(''),
+        sentence: `${failures}${remarks.join('')} ${details}`,
         labels: { guest: reported.guest.id },
         facts: {
           guestTitle: formatSubjectTitle(reported, application),
           outageMs: down?.outageMs,
           orderFailedMs,
           relapsedMs,
+          details,
           ...(isIntended && { isIntended }),
         },
         suppressedBy: isHeldRingDue(reported, application, context)
@@ -214,9 +231,9 @@ const applicationDown: CheckAlert = {
   stake: 'availability',
   subjectKind: ['vmid', 'application'],
   description:
-    'An application that you have confirmed, added or configured has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop, or a restart has not cured one. During a backup that has lost its storage, it may fail for 15 minutes.',
+    'An application that rings has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop, or a restart has not cured one. During a backup that has lost its storage, it may fail for 15 minutes.',
   firstStep:
-    'Open the guest’s console, and check the application and its log. If this is routine, set how long it may be off.',
+    'Check its log in the guest, or choose "Restart guest" in the watchdog’s web UI. If this is routine, set how long it may be off.',
   forMs: 0,
   keepFiringMs: 0,
   flapDamping: { afterEnds: 2, cooldownMs: 30 * MINUTE },
@@ -252,7 +269,7 @@ const applicationMissing: CheckAlert = {
   severity: 'warning',
   stake: undefined,
   description:
-    'An application that the watchdog has found by itself has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop. It may be dead, or it may have been removed.',
+    'An application that only warns has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop. It may be dead, or it may have been removed.',
   firstStep:
     'Check it in the guest. If it was removed or this is routine, choose "Stop watching" or how long it may be off in the watchdog’s web UI.',
   isReportedOnce: true,
@@ -295,10 +312,12 @@ const applicationRestart: CheckAlert = {
       if (restart.isOrdered && announcement?.facts?.occurrenceId !== String(restart.announcedMs)) return []
       const { facts } = announcement ?? {}
       const announcedIds = facts?.outageMs === restart.outageMs ? facts.applicationIds : undefined
+      const failed = listDown(reported)
+      const details = describeProbes(reported, failed)
       return {
         subject: guest.id,
-        sentence: describeFailures(reported, listDown(reported)),
-        facts: { outageMs: restart.outageMs, applicationIds: announcedIds ?? listDown(reported).map(({ id }) => id) },
+        sentence: `${describeFailures(reported, failed)} ${details}`,
+        facts: { outageMs: restart.outageMs, applicationIds: announcedIds ?? failed.map(({ id }) => id), details },
         occurrenceId: String(restart.announcedMs),
       }
     }),
@@ -331,7 +350,7 @@ const applicationStalled: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest',
   description:
-    'An application that you have confirmed, added or configured has not answered for an hour (or a longer `downAfter`) during the backup of its guest.',
+    'An application that rings has not answered for an hour (or a longer `downAfter`) during the backup of its guest.',
   firstStep: 'Open the backup’s task log. If it is not making progress, stop the task.',
   forMs: 0,
   keepFiringMs: 0,

@@ -119,8 +119,7 @@ const guestLeftDown: CheckAlert = {
 const guestStopped: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest',
-  description:
-    'A guest without "Start at boot" has stopped without a task, and has an application that you have confirmed, added or configured.',
+  description: 'A guest without "Start at boot" has stopped without a task, and has an application that rings.',
   firstStep: 'If you did not shut it down, start it in Proxmox and check the node’s journal.',
   forMs: 3 * MINUTE,
   keepFiringMs: 0,
@@ -150,7 +149,7 @@ const guestOffAfterReboot: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest',
   description:
-    'A guest without "Start at boot" ran until you rebooted its node, has stayed off, and has an application that you have confirmed, added or configured.',
+    'A guest without "Start at boot" ran until you rebooted its node, has stayed off, and has an application that rings.',
   firstStep:
     'Start the guest in Proxmox, and turn on "Start at boot" in its Options. To leave it off, tag it no-alert.',
   forMs: 5 * MINUTE,

@@ -42,6 +42,7 @@ export type ChoiceFailure = 'not-found' | 'configured' | 'forbidden-port' | 'too
 type ChoiceResult = Result<{ record: ApplicationRecord; clause: string }, CodedFailure<ChoiceFailure>>
 
 const CONFIGURED = failure('configured', 'This is set under `applications` in the configuration. Change it there.')
+const NOT_WATCHED = failure('not-applicable', 'This application is not watched yet. Choose "Let it ring" first.')
 /** Marking an application as essential confirms it, so that mark ends with the confirmation. */
 const ONLY_WARNS = { origin: 'found', isEssential: false, isRingDeclined: true } as const
 
@@ -58,7 +59,7 @@ export function applyChoice(guest: GuestApplications, choice: ApplicationChoice)
     application.origin === 'found' ? { ...application, origin: 'confirmed', avoidsLogin: undefined } : application
   switch (choice.do) {
     case 'confirm':
-      return store(guest, { ...confirmed, isIgnored: false }, 'confirmed')
+      return store(guest, { ...confirmed, isIgnored: false }, 'turned on ringing for')
     case 'unconfirm':
       return undoConfirmation(guest, application)
     case 'rename':
@@ -95,19 +96,17 @@ function addApplication(guest: GuestApplications, choice: Extract<ApplicationCho
 
 function undoConfirmation(guest: GuestApplications, application: Application): ChoiceResult {
   if (application.origin === 'configured') return CONFIGURED
-  if (application.origin !== 'confirmed') return failure('not-applicable', 'This application has not been confirmed.')
-  const result = store(guest, { ...application, ...ONLY_WARNS, avoidsLogin: undefined }, 'undid the confirmation of')
+  if (application.origin === 'added')
+    return failure('not-applicable', 'An application that you have added always rings.')
+  if (!isListed(guest, application)) return NOT_WATCHED
+  const result = store(guest, { ...application, ...ONLY_WARNS, avoidsLogin: undefined }, 'chose only a warning for')
   if (result.ok && !isListed({ ...guest, record: result.record }, application))
-    return failure(
-      'not-applicable',
-      'It is watched only because you have confirmed it. Choose "Stop watching" instead.',
-    )
+    return failure('not-applicable', 'It is watched only because you let it ring. Choose "Stop watching" instead.')
   return result
 }
 
 function rename(guest: GuestApplications, application: Application, name: string | undefined): ChoiceResult {
-  if (!isListed(guest, application))
-    return failure('not-applicable', 'This application is not watched yet. Confirm it first.')
+  if (!isListed(guest, application)) return NOT_WATCHED
   const usual = application.origin === 'added' ? undefined : COMMON_APPLICATIONS.find(({ id }) => id === application.id)
   return store(guest, { ...application, name: name ?? usual?.name }, `renamed ${formatApplication(application)} to`)
 }
@@ -132,7 +131,7 @@ function deleteApplication({ record, now }: GuestApplications, application: Appl
 const isListed = (guest: GuestApplications, { id }: Application) =>
   listApplications(guest).some((each) => each.id === id)
 
-/** Lists what "Confirm all" covers: the found applications that respond, unless their owner wants only a warning. */
+/** Lists what "Let them ring" covers: the found applications that respond, unless their owner wants only a warning. */
 export function listConfirmableIds({ applications, notWatched }: ApplicationReport): string[] {
   if (notWatched !== undefined) return []
   return applications

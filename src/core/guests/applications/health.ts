@@ -23,7 +23,7 @@ import { findLoopStart, followInstability, LOOP_WINDOW_MS, STABLE_AFTER_MS } fro
 const SLOW_START_MS = 15 * MINUTE_MS
 /** One answer does not end an outage, because an application that keeps crashing answers now and then. */
 const BACK_AFTER_MS = MINUTE_MS
-const LEARNING_MS = HOUR_MS
+export const LEARNING_MS = HOUR_MS
 /** Failures that begin within this time are one outage. */
 const SAME_OUTAGE_MS = 3 * MINUTE_MS
 /** Proxmox reports an uptime with a varying delay, so the time of a boot is known only this precisely. */
@@ -187,9 +187,15 @@ export function isOnlyLooping(guest: GuestApplications, id: string): boolean {
  * Brings a guest's record up to date after its probes. `outagesMs` has the start of each outage in the cluster, so that a
  * new failure can join one.
  */
-export function updateRecord(guest: GuestApplications, outagesMs: ReadonlySet<number>): ApplicationRecord {
+export function updateRecord(
+  guest: GuestApplications,
+  outagesMs: ReadonlySet<number>,
+  skipsLearning = false,
+): ApplicationRecord {
   const { record, observations } = guest
-  const learned = listLearning(guest).filter(({ id }) => (measureOutcomeMs(guest, id, 'answered') ?? 0) >= LEARNING_MS)
+  const learned = listLearning(guest).filter(
+    ({ id }) => skipsLearning || (measureOutcomeMs(guest, id, 'answered') ?? 0) >= LEARNING_MS,
+  )
   const watched = [...listWatched(guest), ...learned]
   const hasAnswered = watched.some(
     ({ id, host }) => host === undefined && observations.health[id]?.reply.outcome === 'answered',

@@ -70,7 +70,7 @@ export function predictFailure(
 
 function explainSilence({ excuse, notWatched }: ApplicationReport, { state, isUnchecked }: ApplicationStatus) {
   if (state === 'ignored') return 'You have stopped watching it.'
-  if (state === 'learning') return 'It is watched once it has answered for an hour, or you confirm it.'
+  if (state === 'learning') return 'It is watched once it has answered for an hour, or you let it ring.'
   if (state === 'down' || state === 'failing') return undefined
   return (excuse ?? notWatched)?.sentence ?? (isUnchecked ? 'It cannot be probed now.' : undefined)
 }
@@ -79,5 +79,5 @@ function describeAlert(rings: boolean, isDelivered: (name: ApplicationAlertName)
   if (!isDelivered(rings ? 'PveApplicationDown' : 'PveApplicationMissing'))
     return { label: 'Silent', sentence: 'Its alert is silenced, ignored or disabled, or has no channel.', rings: false }
   if (rings) return { label: 'Rings', sentence: 'A failure rings.', rings }
-  return { label: 'Warns', sentence: 'A failure gives one warning. It rings if you confirm the application.', rings }
+  return { label: 'Only warns', sentence: 'A failure gives one warning, and does not ring.', rings }
 }

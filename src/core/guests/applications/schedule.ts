@@ -59,21 +59,25 @@ function isUrgent(guest: GuestApplications): boolean {
   return Object.keys(observations.health).some((id) => (measureOutcomeMs(guest, id, 'failed') ?? URGENT_MS) < URGENT_MS)
 }
 
-/** Selects the guests on which the common ports are tried: a few new ones, or else the one that has waited longest. */
+/**
+ * Selects the guests on which the common ports are tried: a few new ones, or else the one that has waited longest. A
+ * guest that still awaits the cluster's first scan is tried again like a new one.
+ */
 export function selectGuestsToScan<T extends GuestApplications>(
   guests: readonly T[],
   isExcused: (guest: T) => boolean,
+  awaitsFirstScan: (guest: T) => boolean,
 ): T[] {
   const getScanAgeMs = ({ observations, now }: T) => getAgeMs(observations.scan?.at, now)
+  const isNew = (guest: T) =>
+    guest.observations.scan === undefined || (awaitsFirstScan(guest) && getScanAgeMs(guest) >= ROUND_INTERVAL_MS)
   const mayRescan = guests.every((guest) => getScanAgeMs(guest) >= MIN_RESCAN_GAP_MS)
   const due = guests
     .filter(({ policy, uptimeMs }) => policy.discovers && uptimeMs >= MIN_SCAN_UPTIME_MS)
-    .filter(
-      (guest) => guest.observations.scan === undefined || (mayRescan && getScanAgeMs(guest) >= RESCAN_INTERVAL_MS),
-    )
+    .filter((guest) => isNew(guest) || (mayRescan && getScanAgeMs(guest) >= RESCAN_INTERVAL_MS))
   const selected: T[] = []
   for (const guest of sortOldestFirst(due, ({ observations }) => observations.scan?.at)) {
-    if (selected.length >= (guest.observations.scan === undefined ? MAX_FIRST_SCANS : 1)) break
+    if (selected.length >= (isNew(guest) ? MAX_FIRST_SCANS : 1)) break
     if (!isExcused(guest)) selected.push(guest)
   }
   return selected

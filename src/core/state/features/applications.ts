@@ -186,6 +186,8 @@ export type GuestNetwork = {
   readonly addresses: readonly string[]
   /** Why the guest itself has not reported them. `addresses` then has only those of its configuration. */
   readonly error?: string
+  /** Set if Proxmox has denied or failed the request, so that the guest itself was not asked. */
+  readonly isWithheld?: boolean
   readonly hasVirtualCard?: boolean
   readonly hasPendingChanges?: boolean
 }

@@ -61,8 +61,13 @@ export class ApplicationChecker {
       for (const { guest, observations } of all) this.#tracker.observe(guest, recordExcuse(observations, INTERRUPTED))
       return []
     }
+    const firstScanIds = this.#tracker.firstScan.beginRound(surroundings)
     const due = selectGuestsToCheck(all)
-    const scanned = selectGuestsToScan(all, ({ guest }) => this.#chooseScope(guest, surroundings) !== 'all')
+    const scanned = selectGuestsToScan(
+      all,
+      ({ guest }) => this.#chooseScope(guest, surroundings) !== 'all',
+      ({ guest }) => firstScanIds.has(guest.id),
+    )
     const probed = due
       .filter((watched) => !scanned.includes(watched) && this.#chooseScope(watched.guest, surroundings) !== 'none')
       .map(({ guest, now }) => this.#tracker.get(guest, now))
@@ -79,7 +84,7 @@ export class ApplicationChecker {
     for (const guest of guests) {
       const watched = this.#tracker.get(guest)
       if (watched.observations.backup !== undefined) continue
-      const record = updateRecord(watched, outagesMs)
+      const record = updateRecord(watched, outagesMs, firstScanIds.has(guest.id))
       for (const { outageMs } of record.down) outagesMs.add(outageMs)
       this.#tracker.update(guest, record)
     }
@@ -117,7 +122,7 @@ export class ApplicationChecker {
 
   async #readNetwork(guest: GuestModel): Promise<void> {
     const result = await this.#deps.vms.readNetwork(guest)
-    const network = result.ok ? result.value : { addresses: [], error: result.sentence }
+    const network = result.ok ? result.value : { addresses: [], error: result.sentence, isWithheld: true }
     this.#tracker.observe(guest, { network: { ...network, at: this.#deps.clock.now() } })
   }
 

@@ -37,6 +37,7 @@ import type { ServiceChange, State } from '../../../core/state/types.ts'
 import type { ChoiceOutcome } from '../../../ports/applications.ts'
 import type { GuestMonitorDeps } from '../deps.ts'
 import type { GuestTracker } from '../tracker.ts'
+import { FirstScan } from './first-scan.ts'
 
 const NO_OBSERVATIONS: ApplicationObservations = { health: {} }
 const NOT_LEADER = failure('not-leader', 'This instance is not the leader. Make the choice on the one that is.')
@@ -47,6 +48,7 @@ const NOT_SAVED = failure(
 
 /** Holds what is known about the applications of one cluster's guests. Records are written only when they change. */
 export class ApplicationTracker implements ApplicationFacts {
+  readonly firstScan: FirstScan
   readonly #deps: GuestMonitorDeps
   readonly #vms: GuestTracker
   readonly #observations = new Map<string, ApplicationObservations>()
@@ -67,16 +69,21 @@ export class ApplicationTracker implements ApplicationFacts {
   constructor(deps: GuestMonitorDeps, vms: GuestTracker) {
     this.#deps = deps
     this.#vms = vms
+    this.firstScan = new FirstScan(deps, this)
   }
 
   isInUse(): boolean {
     const { discovers, guests } = this.#deps.applications.policy()
+    return discovers || guests.size > 0 || this.#hasRecords()
+  }
+
+  hasWatchedBefore(): boolean {
+    return this.#getWatchedMs() > 0 || this.#hasRecords()
+  }
+
+  #hasRecords(): boolean {
     const prefix = this.#vms.keyOf('')
-    return (
-      discovers ||
-      guests.size > 0 ||
-      Object.keys(this.#deps.state().guestApplications).some((key) => key.startsWith(prefix))
-    )
+    return Object.keys(this.#deps.state().guestApplications).some((key) => key.startsWith(prefix))
   }
 
   listConfiguredVmids(): readonly number[] {
@@ -227,7 +234,7 @@ export class ApplicationTracker implements ApplicationFacts {
     return { ok: true, sentence }
   }
 
-  /** Returns the answers that "Confirm all" gives in this cluster. */
+  /** Returns the answers that "Let them ring" gives in this cluster. */
   planConfirmations(): GuestAnswers[] {
     return this.#deps.model().guests.flatMap((guest) => {
       const answers = listConfirmableIds(this.describe(guest)).map((id) => ({ id, rings: true }))
