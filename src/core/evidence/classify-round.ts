@@ -4,12 +4,14 @@ import type { HostPolicy } from '../state/policy.ts'
 /** The result of one probe round for one host, before the failure threshold is applied. */
 export type RoundResult = 'up' | 'kernel-only' | 'silent' | 'unknown'
 
+type ProbedHost = Pick<HostPolicy, 'channels'>
+
 /**
  * Combines one round of probe results for a host. Returns `kernel-only` if the kernel replies but the services do not.
  * Returns `silent` only if all probes ran correctly and got no reply. A probe is ignored if its reply would not prove
  * that the host is alive.
  */
-export function classifyRound(host: HostPolicy, results: readonly Evidence[]): RoundResult {
+export function classifyRound(host: ProbedHost, results: readonly Evidence[]): RoundResult {
   let hasKernelReply = false
   let hasBrokenProbe = false
   let noReply = false
@@ -31,11 +33,11 @@ export function classifyRound(host: HostPolicy, results: readonly Evidence[]): R
   return noReply && !hasBrokenProbe ? 'silent' : 'unknown'
 }
 
-function allProbesRan(host: HostPolicy, results: readonly Evidence[]): boolean {
+function allProbesRan(host: ProbedHost, results: readonly Evidence[]): boolean {
   return host.channels.every(({ name, proves }) => proves === 'none' || results.some(({ channel }) => channel === name))
 }
 
-function getProbeLevel(host: HostPolicy, probeName: string): 'kernel' | 'userland' | 'none' {
+function getProbeLevel(host: ProbedHost, probeName: string): 'kernel' | 'userland' | 'none' {
   for (const probe of host.channels) if (probe.name === probeName) return probe.proves
   return 'none'
 }

@@ -1,3 +1,4 @@
+import { listEffectiveProbes, recordProxmoxAnswer } from '../cluster/expected-services.ts'
 import { runsWatchdog } from '../dependencies/queries.ts'
 import { formatCount, formatDurationText, formatList } from '../format.ts'
 import { findTargetOperation } from '../power/arbiter.ts'
@@ -107,7 +108,8 @@ export function initialLiveHostState(host: string, now: Instant): LiveHostState 
 
 function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[]): void {
   const before = getLiveHostState(draft, host.name)
-  const roundResult = classifyRound(host, results)
+  recordProxmoxAnswer(draft, host, results)
+  const roundResult = classifyRound({ channels: listEffectiveProbes(draft.state, host) }, results)
   const failures = roundResult === 'silent' ? before.failures + 1 : 0
   const bootingSince = roundResult === 'kernel-only' ? findBootStart(draft, host, before) : undefined
   const wedgedRounds = roundResult === 'kernel-only' && bootingSince === undefined ? before.wedgedRounds + 1 : 0

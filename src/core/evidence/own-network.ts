@@ -1,3 +1,4 @@
+import { hasUserlandProbe } from '../cluster/expected-services.ts'
 import { findReferenceCarrier, provesOwnNetwork } from '../dependencies/network-proof.ts'
 import { findHostSubnet, getDependencies, listServices } from '../dependencies/queries.ts'
 import { findSubnet, isLinkLocal, ROUTED } from '../dependencies/subnets.ts'
@@ -24,7 +25,7 @@ export function findFailedReferenceCarrier(state: State, byHost: EvidenceByHost,
   // A wedged host takes its guests down too, whether or not it may be power-cycled for that.
   const isAlive = byHost
     .get(host.name)
-    ?.some(({ says, proves }) => says === 'life' && (!hasUserlandProbe(host) || proves === 'userland'))
+    ?.some(({ says, proves }) => says === 'life' && (!hasUserlandProbe(state, host) || proves === 'userland'))
   if (isAlive !== false) return undefined
   const isProven = provesOwnNetwork(state, host, {
     peers: isLostToPeers(state, host, now),
@@ -60,7 +61,7 @@ function isLostToPeers(state: State, host: HostPolicy, now: Instant): boolean {
 function isHeardSinceFailure(state: State, host: HostPolicy, at: Instant | undefined, now: Instant): boolean {
   const { intervalMs, deviceCheckMs } = state.policy
   const liveHost = state.liveHosts[host.name]
-  const lastReplyAt = cyclesWedged(host) ? liveHost?.lastUserlandLifeAt : liveHost?.lastLifeAt
+  const lastReplyAt = cyclesWedged(state, host) ? liveHost?.lastUserlandLifeAt : liveHost?.lastLifeAt
   return (
     at !== undefined &&
     elapsedMs(at, now) <= 2 * Math.max(intervalMs, deviceCheckMs) &&
@@ -68,12 +69,8 @@ function isHeardSinceFailure(state: State, host: HostPolicy, at: Instant | undef
   )
 }
 
-function cyclesWedged(host: HostPolicy): boolean {
-  return host.onWedged === 'cycle' && hasUserlandProbe(host)
-}
-
-export function hasUserlandProbe({ channels }: HostPolicy): boolean {
-  return channels.some(({ proves }) => proves === 'userland')
+function cyclesWedged(state: State, host: HostPolicy): boolean {
+  return host.onWedged === 'cycle' && hasUserlandProbe(state, host)
 }
 
 /**

@@ -1,6 +1,7 @@
+import { hasUserlandProbe } from '../cluster/expected-services.ts'
 import { findHostSubnet, getDependencies } from '../dependencies/queries.ts'
 import { ROUTED } from '../dependencies/subnets.ts'
-import { hasUserlandProbe, isLostBesideCarrier } from '../evidence/own-network.ts'
+import { isLostBesideCarrier } from '../evidence/own-network.ts'
 import { formatDurationText, formatList } from '../format.ts'
 import { findPowerRestoration } from '../power/presence/presence.ts'
 import { findSlowBootMs } from '../queries/boot-time.ts'
@@ -26,7 +27,7 @@ export const livenessGuards: readonly Guard[] = [
 ]
 
 function checkHostAlive({ state, now, host, liveHostState }: GuardContext): string | undefined {
-  const lastReplyAt = getLastReplyTime(host, liveHostState)
+  const lastReplyAt = getLastReplyTime(state, host, liveHostState)
   if (lastReplyAt === undefined) return undefined
   const { intervalMs, failureThreshold } = state.policy
   const ms = elapsedMs(lastReplyAt, now)
@@ -34,9 +35,13 @@ function checkHostAlive({ state, now, host, liveHostState }: GuardContext): stri
   return `${host.name} responded ${formatDurationText(ms)} ago.`
 }
 
-function getLastReplyTime(host: GuardContext['host'], hostNow: GuardContext['liveHostState']): Instant | undefined {
+function getLastReplyTime(
+  state: GuardContext['state'],
+  host: GuardContext['host'],
+  hostNow: GuardContext['liveHostState'],
+): Instant | undefined {
   const lastReplyAt = host.onWedged === 'cycle' ? hostNow?.lastUserlandLifeAt : hostNow?.lastLifeAt
-  return hasUserlandProbe(host) ? lastReplyAt : hostNow?.lastLifeAt
+  return hasUserlandProbe(state, host) ? lastReplyAt : hostNow?.lastLifeAt
 }
 
 /**
@@ -108,7 +113,7 @@ function checkBootGrace({ now, host, presence }: GuardContext): string | undefin
  * host that the watchdog turned on.
  */
 function checkBootingAfterBlackout({ state, now, host, liveHostState }: GuardContext): string | undefined {
-  const restoration = findPowerRestoration(state, host, getLastReplyTime(host, liveHostState), now)
+  const restoration = findPowerRestoration(state, host, getLastReplyTime(state, host, liveHostState), now)
   if (restoration === undefined) return undefined
   const agoMs = elapsedSinceMs(state, restoration.at, now)
   return `${host.name} may be booting after a blackout, because ${restoration.description} ${formatDurationText(agoMs)} ago. It has another ${formatDurationText(host.bootGraceMs - agoMs)} to boot.`

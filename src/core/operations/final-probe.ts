@@ -1,3 +1,4 @@
+import { hasUserlandProbe } from '../cluster/expected-services.ts'
 import { describeEvidence } from '../evidence/observe.ts'
 import { findHostPolicy } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
@@ -106,7 +107,7 @@ export function applyProbeResults(
   const resultsBeforeOff = freshResults.filter(
     ({ sentAt }) => operation.allOffAt === undefined || !isReached(operation.allOffAt, sentAt),
   )
-  const aliveResults = resultsBeforeOff.filter((result) => provesAlive(operation, host, result))
+  const aliveResults = resultsBeforeOff.filter((result) => provesAlive(draft, operation, host, result))
   if (shouldCancelOnProbeReply(operation) && aliveResults.length > 0 && operation.aborted === undefined) {
     const sentence = `${operation.target} responded again before its power was cut (${describeEvidence(aliveResults)}).`
     return updateOperation(draft, operation.id, { aborted: { code: 'host-alive', sentence } })
@@ -133,7 +134,7 @@ function recordFinalProbe(
     const sentence = `The ${brokenResult.channel} probe is not working: ${brokenResult.detail}.`
     return updateOperation(draft, operation.id, { aborted: { code: 'evidence-missing', sentence } })
   }
-  const alive = freshResults.some((entry) => provesAlive(operation, host, entry))
+  const alive = freshResults.some((entry) => provesAlive(draft, operation, host, entry))
   updateOperation(draft, operation.id, {
     finalProbe: { ...probe, answeredAt: lastReceivedAt(freshResults), alive, sentence: describeEvidence(freshResults) },
     evidence: [operation.reason, `last look: ${describeEvidence(freshResults)}`],
@@ -158,9 +159,14 @@ function lastReceivedAt(results: readonly Evidence[]): Instant {
  * `cycle` and the host has a userland probe. Power operations for a host update always use the `cycle` behaviour,
  * because a host that hangs during a reboot often still replies to pings.
  */
-function provesAlive({ purpose }: PowerOperation, host: HostPolicy, { says, proves }: Evidence): boolean {
+function provesAlive(
+  { state }: Draft,
+  { purpose }: PowerOperation,
+  host: HostPolicy,
+  { says, proves }: Evidence,
+): boolean {
   const cyclesWhenWedged = host.onWedged === 'cycle' || purpose === 'update'
-  const userlandOnly = cyclesWhenWedged && host.channels.some((channel) => channel.proves === 'userland')
+  const userlandOnly = cyclesWhenWedged && hasUserlandProbe(state, host)
   return says === 'life' && (userlandOnly ? proves === 'userland' : proves !== 'none')
 }
 

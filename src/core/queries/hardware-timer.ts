@@ -1,5 +1,7 @@
 import type { HardwareTimer } from '../state/features/hardware-timer.ts'
+import { getClusterFeeds } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
+import { findOnlyNodeHost } from '../state/single-node.ts'
 import type { State } from '../state/types.ts'
 import { DAY_MS, toCivilDate } from '../time.ts'
 
@@ -36,9 +38,12 @@ export function wasTimerTestRunning(state: State, host: string, wallMs: number):
 }
 
 /** Returns the next step towards a proved hardware timer. */
-export function getTimerCommand({ policy, hosts }: State, host: string): string {
+export function getTimerCommand(state: State, host: string): string {
+  const { policy, hosts } = state
   // `setup` offers the timer only to a lone node. It stands for these two features.
-  const features = policy.hosts.length === 1 ? 'timer' : 'updates,node-package'
+  const features = findOnlyNodeHost(policy.hosts, getClusterFeeds(state).peersConfigured)
+    ? 'timer'
+    : 'updates,node-package'
   if (policy.updates === undefined) return `setup ssh --ssh-for ${features}`
   const step = ['pending', 'active'].includes(hosts[host]?.timer?.state ?? '') ? 'test' : 'hardware'
   return `node-watchdog ${step} ${host}`

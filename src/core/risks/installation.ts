@@ -7,6 +7,7 @@ import { arePrimaryOutletsProven, hasPassedLoadTest } from '../queries/proofs.ts
 import { createRisk, type Risk } from '../risk-catalog/risk.ts'
 import { getClusterFeeds } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
+import { findOnlyNodeHost, findSingleNodeCluster } from '../state/single-node.ts'
 import type { State } from '../state/types.ts'
 import { recommendOutletTest } from '../what-if/manual-cut.ts'
 
@@ -24,12 +25,12 @@ export function createUnmatchedRunsInRisk(runsIn: string | number): Risk {
 export function listResetRisks(state: State): Risk[] {
   const { hosts } = state.policy
   const otherHosts = listOtherHosts(state)
-  const { peers } = getClusterFeeds(state)
+  const { peers, peersConfigured } = getClusterFeeds(state)
   const bareNodes = hosts
     .filter(({ name, cluster, levels }) => levels.length === 0 && peers[cluster]?.nodes.includes(name))
     .flatMap(({ name }) => (findTimerProof(state, name) ? [] : name))
-  const usesTimers =
-    hosts.some(({ name }) => state.hosts[name]?.timer) || (hosts.length === 1 && bareNodes.length === 1)
+  const hasOneNode = (findSingleNodeCluster(state) ?? findOnlyNodeHost(hosts, peersConfigured)) !== undefined
+  const usesTimers = hosts.some(({ name }) => state.hosts[name]?.timer) || (hasOneNode && bareNodes.length === 1)
   // A host that is not a node is listed only if no host has an outlet. Otherwise it was probably left out on purpose.
   if (otherHosts.length > 0 && hosts.every(({ levels }) => levels.length === 0) && !usesTimers)
     return [createNoPowerDeviceRisk([...new Set([...otherHosts.map(({ name }) => name), ...bareNodes])])]

@@ -1,4 +1,5 @@
 import { getClusterFeeds, getMeta } from './initial.ts'
+import { type HostPolicy, NOT_A_NODE } from './policy.ts'
 import { getPolicyIndex } from './policy-index.ts'
 import type { State } from './types.ts'
 
@@ -10,9 +11,23 @@ export function isSingleNode(state: State, cluster: string): boolean {
   const size = getMeta(state).clusterSizes?.[cluster]
   if (size !== undefined) return size === 1
   return (
-    getPolicyIndex(state.policy).clusters.get(cluster)?.length === 1 &&
-    getClusterFeeds(state).peersAsked?.[cluster] === 1
+    getPolicyIndex(state.policy)
+      .clusters.get(cluster)
+      ?.filter(({ node }) => node !== NOT_A_NODE).length === 1 && getClusterFeeds(state).peersAsked?.[cluster] === 1
   )
+}
+
+/**
+ * Returns the only host that is configured as a node. `clusters` are those under `proxmox`. A host outside them, or one
+ * with `node: none`, is a router, a NAS or the like.
+ */
+export function findOnlyNodeHost(
+  hosts: readonly Pick<HostPolicy, 'name' | 'cluster' | 'node'>[],
+  clusters: readonly string[],
+): string | undefined {
+  const candidates = hosts.filter(({ node }) => node !== NOT_A_NODE)
+  const nodes = candidates.length === 1 ? candidates : candidates.filter(({ cluster }) => clusters.includes(cluster))
+  return nodes.length === 1 ? nodes[0]?.name : undefined
 }
 
 /** Returns the name under which Proxmox is configured, if the whole site has only one node. */

@@ -1,3 +1,4 @@
+import { hasUserlandProbe } from '../../cluster/expected-services.ts'
 import { hostsShutDownByPlan, isLeftToRecovery } from '../../queries/plan-progress.ts'
 import { activePowerOutage, findUpsHostPolicy } from '../../queries/supply.ts'
 import { elapsedSinceMs } from '../../state/elapsed.ts'
@@ -64,9 +65,9 @@ function findLastSign({ at, repliedAt = at }: HostStop): Instant {
   return isReached(at, repliedAt) ? repliedAt : at
 }
 
-export function findLastServiceReply({ liveHosts }: State, { name, channels }: HostPolicy): Instant | undefined {
-  const { lastUserlandLifeAt, lastLifeAt } = liveHosts[name] ?? {}
-  return channels.some(({ proves }) => proves === 'userland') ? lastUserlandLifeAt : lastLifeAt
+export function findLastServiceReply(state: State, host: HostPolicy): Instant | undefined {
+  const { lastUserlandLifeAt, lastLifeAt } = state.liveHosts[host.name] ?? {}
+  return hasUserlandProbe(state, host) ? lastUserlandLifeAt : lastLifeAt
 }
 
 /** A node that has rejoined keeps its time to boot. If it leaves its cluster again, that is a new stop. */
