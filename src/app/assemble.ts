@@ -4,6 +4,7 @@ import type { Configuration, ProbeConfiguration } from '../config/configuration.
 import { toPolicy } from '../config/policy.ts'
 import { REFERENCE_PREFIX } from '../core/evidence/own-network.ts'
 import type { Result } from '../core/result.ts'
+import type { Evidence } from '../core/state/features/evidence.ts'
 import type { WakeOnLan } from '../core/state/features/starts.ts'
 import type { Policy, ReferencePolicy } from '../core/state/policy.ts'
 import { withAddressDoubts } from '../drivers/probes/address-doubts.ts'
@@ -41,6 +42,21 @@ export async function createComponents(configuration: Configuration, clock: Cloc
     devices,
     wakeOnLan: ({ mac, broadcast, port }) => sendWakeOnLan(mac, broadcast, port),
     configuration,
+  }
+}
+
+/** Runs the probes of one configured host, outside the daemon. */
+export async function probeHostOnce(
+  configuration: Configuration,
+  host: string,
+  clock: Clock,
+): Promise<readonly Evidence[]> {
+  const targets = listProbeTargets(configuration).filter(({ owner }) => owner === host)
+  const prober = new RoundProber({ targets, probes: await createProbes(targets), clock, instanceName: 'here' })
+  try {
+    return await prober.runRound(0, configuration.rounds.intervalMs, new AbortController().signal)
+  } finally {
+    await prober.close()
   }
 }
 

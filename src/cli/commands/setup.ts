@@ -9,6 +9,7 @@ Without options, setup asks for everything it needs. In a script, use the option
 
 Examples:
   sudo proxmox-watchdog setup
+  sudo proxmox-watchdog setup hosts --hosts nas=192.168.1.20
   sudo proxmox-watchdog setup power
   sudo proxmox-watchdog setup power --replace strip
   sudo proxmox-watchdog setup notifications --remove discord
@@ -29,7 +30,7 @@ export function setupCommand(cli: Cli): Command {
     .option('--skip <steps>', 'the steps to skip, separated by commas')
     .option('-y, --yes', 'write the changes without asking, and accept outlets that are named after their hosts')
     .option('--no-start', 'do not start or reload the watchdog')
-    .option('--remove <name>', 'remove a node, channel, heartbeat, power device or UPS; name its step too')
+    .option('--remove <name>', 'remove a node, host, channel, heartbeat, power device or UPS; name its step too')
     .option('--replace <name>', 'put what the step adds in the place of this node, channel, power device or UPS')
     .optionsGroup('Proxmox (up to --token-id also for `setup pbs`):')
     .option('--address <address>', 'the address of one node, including the port if it is not 8006')
@@ -61,7 +62,10 @@ export function setupCommand(cli: Cli): Command {
       'power-cycle hosts that may carry the watchdog, if their outlets turn on by themselves',
     )
     .option('--no-accept-self-cut', 'undo --accept-self-cut')
-    .option('--hosts <name=address,...>', 'the hosts to monitor if you skip the Proxmox step')
+    .option(
+      '--hosts <name=address,...>',
+      'hosts to add that Proxmox does not list, such as a router or a NAS; also for `setup hosts`',
+    )
     .option('--may-be-off <hosts>', 'the hosts and Backup Servers that are often off on purpose, separated by commas')
     .option('--always-on <hosts>', 'the hosts for which to undo --may-be-off')
     .option('--watch-applications', 'try the common web ports of each guest, and watch the applications that answer')

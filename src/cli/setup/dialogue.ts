@@ -3,7 +3,7 @@ import { readFileBounded } from '../../io/process/read-bounded.ts'
 import type { ExitStatus } from '../exit-codes.ts'
 import { readInput } from '../read-input.ts'
 import type { Terminal } from '../terminal.ts'
-import { formatFlag, type OptionsOfType, type SetupOptions } from './options.ts'
+import { formatFlag, GENERAL_OPTIONS, type OptionsOfType, type SetupOptions } from './options.ts'
 
 const MAX_SECRET_BYTES = 64 * 1024
 const PIPE_TIMEOUT_MS = 60_000
@@ -62,15 +62,31 @@ type Question<Option, Value> = {
  * step fails with the flag's value, the retry prompts the user instead.
  */
 export class Dialogue {
+  /** The options. Reading one counts as using it, so call `has` to find out only whether it was passed. */
+  readonly options: SetupOptions
   readonly #terminal: Terminal
   readonly #prompts: Prompts | undefined
   readonly #unusedOptions: Record<string, unknown>
+  readonly #readOptions = new Set<PropertyKey>(GENERAL_OPTIONS)
   #hasReadStdin = false
 
   constructor(terminal: Terminal, options: SetupOptions, prompts: Prompts | undefined) {
     this.#terminal = terminal
     this.#prompts = prompts
     this.#unusedOptions = { ...options }
+    this.options = new Proxy(options, {
+      get: (target, option) => {
+        this.#readOptions.add(option)
+        return Reflect.get(target, option)
+      },
+    })
+  }
+
+  /** Returns the flags that have neither answered a question nor been read, without their values. */
+  listUnusedFlags(): string[] {
+    return Object.entries(this.#unusedOptions)
+      .filter(([option, value]) => value !== undefined && !this.#readOptions.has(option))
+      .map(([option, value]) => formatFlag(option as keyof SetupOptions, value))
   }
 
   /** Returns a dialogue that ignores the options. */

@@ -2,6 +2,7 @@ import type { DeviceOptions } from '../discover-device.ts'
 
 export const SETUP_STEPS = [
   'proxmox',
+  'hosts',
   'notifications',
   'power',
   'ups',
@@ -105,11 +106,14 @@ export const OPTIONS_BY_OPTIONAL_STEP = {
   pbs: [],
 } as const satisfies Partial<Record<SetupStep, readonly (keyof SetupOptions)[]>>
 
+/** These options say how `setup` runs instead of what it writes, so nothing is lost if it never needs them. */
+export const GENERAL_OPTIONS: readonly (keyof SetupOptions)[] = ['skip', 'yes', 'start', 'grantLater']
+
 /** The names of the options whose value has the given type. */
 export type OptionsOfType<Value> = {
   [Key in keyof SetupOptions]-?: NonNullable<SetupOptions[Key]> extends Value ? Key : never
 }[keyof SetupOptions]
 
-export function formatFlag(option: keyof SetupOptions): string {
-  return `--${option.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
+export function formatFlag(option: keyof SetupOptions, value?: unknown): string {
+  return `--${value === false ? 'no-' : ''}${option.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
 }

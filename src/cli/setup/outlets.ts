@@ -9,7 +9,7 @@ import { isRecord } from '../../core/json.ts'
 import { loadStoredState } from '../stored-state.ts'
 import { createPainter } from '../text/paint.ts'
 import { renderTable } from '../text/table.ts'
-import { type Choice, SetupAbortedError } from './dialogue.ts'
+import { type Choice, SetupAbortedError, splitList } from './dialogue.ts'
 import {
   buildDeviceEntries,
   type HostToMap,
@@ -234,12 +234,10 @@ async function addOutlet(session: SetupSession, host: string, device: string, ou
     const path = levelPath(replacedLevel)
     return draft.set(path, [...draft.entries(path).filter((entry) => !isReplaced(entry)), ref])
   }
+  if (primaryDevices.length === 0) return draft.set(levelPath('power'), [ref])
   const question = `${host} is already powered by ${formatList([...new Set(primaryDevices)])}. What is the role of ${device}?`
   const flagRole = OUTLET_ROLE_CHOICES.find(({ value }) => value === options.outletRole)?.value
-  const role =
-    primaryDevices.length === 0
-      ? 'replace'
-      : (flagRole ?? (await dialogue.select(question, OUTLET_ROLE_CHOICES, { option: 'outletRole' })))
+  const role = flagRole ?? (await dialogue.select(question, OUTLET_ROLE_CHOICES, { option: 'outletRole' }))
   const path = levelPath(role === 'fallback' ? 'fallback' : 'power')
   draft.set(path, role === 'replace' ? [ref] : [...draft.entries(path), ref])
 }
@@ -284,4 +282,30 @@ async function protectOutlets(
     if (findEntryIndex(outlet) < 0) draft.append(path, { outlet: toOutletConfigValue(outlet), label, protected: true })
     else draft.set([...path, findEntryIndex(outlet), 'protected'], true)
   }
+}
+
+/**
+ * Aborts `setup` unless every outlet that `--protect` names is protected. The option refers to a device that this run has
+ * set up. Without one, it could mean any device that has numbered or named outlets.
+ */
+export function requireProtectedOutlets(session: SetupSession): void {
+  const { options, assignedDevices } = session
+  const { powerDevices, hosts } = session.configuration()
+  const singleSwitches = hosts.flatMap(({ levels }) => levels.flat()).filter(({ outlet }) => outlet === '')
+  const strips = powerDevices.filter(({ name }) => !singleSwitches.some(({ device }) => device === name))
+  const unprotected = splitList(options.protect ?? '').filter((id) => {
+    const protecting = strips.filter(({ outlets }) => outlets.some((entry) => entry.outlet === id && entry.protected))
+    if (assignedDevices.size > 0) return !protecting.some(({ name }) => assignedDevices.has(name))
+    return protecting.length === 0 || protecting.length < strips.length
+  })
+  if (unprotected.length === 0) return
+  const remedy =
+    assignedDevices.size > 0
+      ? 'Name only outlets of this device that are not assigned to a host.'
+      : `Name the device too: ${session.command(`setup power --device NAME --protect ${unprotected.join()}`)}`
+  const noun = unprotected.length === 1 ? 'outlet' : 'outlets'
+  throw new SetupAbortedError(
+    'usage',
+    `--protect: ${noun} ${formatList(unprotected)} would not be protected. ${remedy}`,
+  )
 }

@@ -4,6 +4,7 @@ import type { Configuration, PowerDeviceConfiguration } from '../../config/confi
 import { formatList } from '../../core/format.ts'
 import { isRecord } from '../../core/json.ts'
 import { outletKey } from '../../core/state/features/power.ts'
+import { NOT_A_NODE } from '../../core/state/policy.ts'
 import {
   type DeviceDiscoveryResult,
   type DeviceOptions,
@@ -44,7 +45,9 @@ export async function setUpPower(session: SetupSession): Promise<void> {
   for (;;) {
     const { hosts } = await session.attempt(() => addDevice(session))
     mappedCount += hosts
-    const isComplete = session.configuration().hosts.every(({ levels }) => levels.length > 0)
+    const isComplete = session
+      .configuration()
+      .hosts.every(({ levels, node }) => levels.length > 0 || node === NOT_A_NODE)
     if (hosts === 0 || isComplete || !dialogue.canPrompt || session.options.device !== undefined) break
     if (!(await dialogue.confirm('Some hosts have no outlet. Add another power device?', false))) break
   }

@@ -10,9 +10,9 @@ import {
 import { findUnusedName } from '../../app/setup/draft.ts'
 import { proposeSettings } from '../../app/setup/proposals.ts'
 import type { Path } from '../../config/path.ts'
-import { entryName, isNetworkAddress } from '../../config/values.ts'
+import { entryName } from '../../config/values.ts'
 import { formatCount, formatList } from '../../core/format.ts'
-import { buildHostEntry, type ConnectedCluster, synchronizeNodes } from './cluster-nodes.ts'
+import { type ConnectedCluster, synchronizeNodes } from './cluster-nodes.ts'
 import { SetupAbortedError, StepSkippedError, splitList } from './dialogue.ts'
 import { followReportedMoves, offerEndpointAddresses, recognizeNode } from './moved-node.ts'
 import type { ConfirmedNode } from './proxmox-login.ts'
@@ -244,18 +244,4 @@ export function markLocalHost(session: SetupSession, host: string): void {
   session.localHostName = host
 }
 
-/** Asks for the hosts to monitor. This is used if there is no Proxmox cluster from which to discover them. */
-export async function askForHosts(session: SetupSession): Promise<void> {
-  await session.attempt(async () => {
-    const message = 'Hosts to monitor without Proxmox (for example, pve1=192.168.1.105, pve2=192.168.1.106)'
-    const pairs = splitList(await session.dialogue.text(message, { option: 'hosts' })).map((pair) => pair.split('='))
-    if (pairs.length === 0) throw new SetupAbortedError('no', 'There are no hosts to monitor.')
-    for (const [name = '', address = ''] of pairs) {
-      if (!entryName().safeParse(name).success || !isNetworkAddress(address)) {
-        return setupFailure('Enter the hosts as a comma-separated list of NAME=ADDRESS pairs.')
-      }
-      session.draft.append(['hosts'], buildHostEntry(name, address))
-    }
-    return { ok: true }
-  })
-}
+export { askForHosts } from './hosts.ts'

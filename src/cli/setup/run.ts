@@ -47,7 +47,8 @@ export async function runSetup(
     const sentence = `The environment variable ${overridingVariable} is set and would override the configuration that setup writes. Either keep using environment variables, or unset them and enter the hosts and the power strip in setup.`
     return fail(cli, { exit: 'configuration', sentence })
   }
-  if (installation.original === undefined && onlyStep !== undefined && onlyStep !== 'proxmox') {
+  const needsConfiguration = options.afterGrant === true || (onlyStep !== undefined && onlyStep !== 'proxmox')
+  if (installation.original === undefined && needsConfiguration) {
     return fail(cli, {
       exit: 'configuration',
       sentence: 'There is no configuration yet. Run `proxmox-watchdog setup` first.',
@@ -82,15 +83,19 @@ export async function runSetup(
   for (const signal of STOP_SIGNALS) process.on(signal, onSignal)
   process.on('exit', discard)
   try {
+    const isIncluded = (step: SetupStep) =>
+      !STEPS_ON_REQUEST.includes(step) || (step === 'hosts' && dialogue.has('hosts'))
     const steps = SETUP_STEPS.filter(
-      (step) => (onlyStep ? step === onlyStep : !STEPS_ON_REQUEST.includes(step)) && !skippedSteps.includes(step),
+      (step) => (onlyStep ? step === onlyStep : isIncluded(step)) && !skippedSteps.includes(step),
     )
-    return await runWizard(
-      new SetupSession(cli, options, dialogue, installation, surroundings),
+    const exit = await runWizard(
+      new SetupSession(cli, dialogue.options, dialogue, installation, surroundings),
       steps,
       onlyStep,
       uninterrupted,
     )
+    warnOfUnusedOptions(cli, dialogue)
+    return exit
   } catch (error) {
     const { syscall, path, code } = error as NodeJS.ErrnoException
     const isFileError = syscall !== undefined && path !== undefined
@@ -104,18 +109,30 @@ export async function runSetup(
   }
 }
 
-/** Explains why an option that takes something away would have no effect in this run. */
+/** This comes last, because an option such as `--password-file` may be needed even while the changes are saved. */
+function warnOfUnusedOptions({ terminal }: Cli, dialogue: Dialogue): void {
+  const flags = dialogue.listUnusedFlags()
+  if (flags.length === 0) return
+  terminal.err(
+    `Warning: setup did not use ${flags.join(', ')}. An option has no effect if its step does not run or does not need it. \`proxmox-watchdog setup --help\` lists the options of each step.`,
+  )
+}
+
+/** Explains why the options contradict each other or the step. */
 function findOptionConflict(
   onlyStep: SetupStep | 'act' | undefined,
-  { remove, replace, replaceToken }: SetupOptions,
+  { remove, replace, replaceToken, afterGrant }: SetupOptions,
   skippedSteps: readonly string[],
 ): string | undefined {
+  if (afterGrant && onlyStep !== undefined)
+    return '--after-grant cannot be combined with a step. Run: proxmox-watchdog setup --after-grant'
   if (replaceToken && ((onlyStep ?? 'proxmox') !== 'proxmox' || skippedSteps.includes('proxmox')))
     return '--replace-token replaces the token of a Proxmox VE cluster. Run: proxmox-watchdog setup proxmox --replace-token'
   if (remove === undefined && replace === undefined) return undefined
   if (remove !== undefined && (replace !== undefined || replaceToken))
     return '--remove cannot be combined with --replace or --replace-token.'
-  if (onlyStep !== undefined && REMOVERS[onlyStep] !== undefined && !skippedSteps.includes(onlyStep)) return undefined
+  const steps = Object.keys(REMOVERS).filter((step) => step !== 'hosts' || replace === undefined)
+  if (onlyStep !== undefined && steps.includes(onlyStep) && !skippedSteps.includes(onlyStep)) return undefined
   const flag = remove === undefined ? '--replace' : '--remove'
-  return `${flag} needs one of the steps ${Object.keys(REMOVERS).join(', ')}, as in: setup power ${flag} strip`
+  return `${flag} needs one of the steps ${steps.join(', ')}, as in: setup power ${flag} strip`
 }

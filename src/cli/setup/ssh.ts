@@ -2,6 +2,7 @@ import { configuredClusters } from '../../app/proxmox/configured-clusters.ts'
 import { ensureSshKey, testSshLogin } from '../../app/setup/ssh-access.ts'
 import { shellQuote } from '../../core/escape.ts'
 import { formatList } from '../../core/format.ts'
+import { findOnlyNodeHost } from '../../core/state/single-node.ts'
 import { TIMER_RISK } from '../../core/updates/proof/timer.ts'
 import { SetupAbortedError, StepSkippedError } from './dialogue.ts'
 import { addNodePackage } from './node-package.ts'
@@ -11,10 +12,11 @@ import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 const AUTHORIZED_KEYS_PATH = '/etc/pve/priv/authorized_keys'
 const CARD_RESET_PATH = ['nodes', 'networkCards', 'reset']
 
-/** Returns the name of the only host, if it is a Proxmox node. */
-export function findLoneNode({ draft }: SetupSession): string | undefined {
-  const [host, other] = draft.entries(['hosts'])
-  return host && other === undefined && draft.entries(['proxmox']).length > 0 ? String(host.name) : undefined
+/** Returns the name of the only Proxmox node. A router or a NAS beside it does not count. */
+export function findLoneNode(session: SetupSession): string | undefined {
+  const { hosts, proxmox } = session.configuration()
+  const clusters = proxmox.map(({ cluster }) => cluster)
+  return clusters.length === 0 ? undefined : findOnlyNodeHost(hosts, clusters)
 }
 
 /** Gives the watchdog SSH access to the nodes, for rolling updates and the node package. */

@@ -1,6 +1,7 @@
 import { setUpBackupServer } from './backup-server.ts'
 import { StepSkippedError } from './dialogue.ts'
 import { setUpDocker } from './docker.ts'
+import { removeDevice, setUpHosts } from './hosts.ts'
 import { removeChannel, setUpNotifications } from './notifications.ts'
 import type { SetupStep } from './options.ts'
 import { removePowerDevice, setUpPower } from './power.ts'
@@ -20,6 +21,7 @@ export const STEP_DEFINITIONS: Readonly<
     (session) =>
       session.options.replace === undefined ? setUpProxmox(session) : replaceNode(session, session.options.replace),
   ],
+  hosts: ['Hosts', setUpHosts],
   notifications: ['Notifications', setUpNotifications],
   power: ['Power', setUpPower],
   ups: ['UPS', setUpUps],
@@ -34,11 +36,12 @@ export const STEP_DEFINITIONS: Readonly<
   docker: ['Docker hosts', setUpDocker],
 }
 
-export const STEPS_ON_REQUEST: readonly SetupStep[] = ['thresholds', 'docker']
+export const STEPS_ON_REQUEST: readonly SetupStep[] = ['hosts', 'thresholds', 'docker']
 
-/** The action of `--remove` in each step that accepts it. These steps also accept `--replace`. */
+/** The action of `--remove` in each step that accepts it. All but `hosts` also accept `--replace`. */
 export const REMOVERS: Readonly<Partial<Record<SetupStep | 'act', (session: SetupSession, name: string) => void>>> = {
   proxmox: removeNode,
+  hosts: removeDevice,
   notifications: removeChannel,
   power: removePowerDevice,
   ups: removeUps,
