@@ -157,13 +157,16 @@ describe('connecting a cluster', () => {
     const spares = () => names(site.written().hosts.filter(({ mayBeOff }: { mayBeOff?: boolean }) => mayBeOff))
     const chosen: Exchange = ['Which of these apply', ['guests.startMissed', 'pve4']]
     const { output } = await site.setup('proxmox', {}, [...site.trusting(), ...AS_ROOT, NO_REPAIRS, chosen, WRITE])
-    expect([spares(), site.written().guests]).toEqual([['pve4'], { restart: false, startMissed: true }])
+    expect([spares(), site.written().guests]).toEqual([['pve4'], { restart: false, recover: false, startMissed: true }])
     expect(output).toMatch(/Granted VM.PowerMgmt/)
     expect((await site.setup('proxmox', {}, [AS_BEFORE])).output).toContain('The configuration is unchanged')
     await site.setup('proxmox', { mayBeOff: 'pve2,pve3', yes: true })
     expect(spares()).toEqual(['pve2', 'pve3', 'pve4'])
     await site.setup('proxmox', { alwaysOn: 'pve3', startMissed: false, yes: true })
-    expect([spares(), site.written().guests]).toEqual([['pve2', 'pve4'], { restart: false, startMissed: false }])
+    expect([spares(), site.written().guests]).toEqual([
+      ['pve2', 'pve4'],
+      { restart: false, recover: false, startMissed: false },
+    ])
     expect((await site.setup('proxmox', { mayBeOff: 'pve9', yes: true })).output).toContain(
       '--may-be-off pve9: expected',
     )
