@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { SOCKET_NAME } from '../../src/api/socket-name.ts'
+import { listDiscoverableEndpoints } from '../../src/app/lab/fresh-lab.ts'
 import { preloadDaemon, startLabDaemon } from '../../src/app/lab/lab-daemon.ts'
 import { ConfigurationDraft } from '../../src/app/setup/draft.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
@@ -39,7 +40,10 @@ async function openWithService(spec = singleNodeLab()) {
     draft.set(['http', 'listen'], `${site.network}.200`)
     writeFileSync(site.file, draft.text())
     await preloadDaemon()
-    const started = await startLabDaemon(site.file, site.lab.applications(), { clock: new SystemClock(), onFatal() {} })
+    const started = await startLabDaemon(site.file, listDiscoverableEndpoints(site.lab), {
+      clock: new SystemClock(),
+      onFatal() {},
+    })
     if (!started.ok) return started
     onTestFinished(() => started.stop(AbortSignal.abort()))
     return { ok: true, sentence: 'Started.' }
@@ -103,9 +107,8 @@ test('after a skipped scan, only a person’s `setup act` asks about the applica
   await site.setup('act', { yes: true }, [])
   expect(await readAnswers()).toEqual({ mode: 'act', ringing: [], restarted: [] })
 
-  const { port } = site.lab.applications()[0]
   await site.setup('act', {}, [
-    ['Which applications should ring', [`pve1/qemu/100/${port}`]],
+    ['Which applications should ring', ['pve1/qemu/100/8123']],
     ['Which guests may be restarted', ['pve1/qemu/100']],
   ])
   expect(await readAnswers()).toEqual({ mode: 'act', ringing: ['hass (100)'], restarted: ['hass (100)'] })

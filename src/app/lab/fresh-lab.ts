@@ -1,7 +1,8 @@
 import { X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { LAB_API_TOKEN } from '../../lab/servers/index.ts'
+import { LAB_API_TOKEN, type Lab } from '../../lab/servers/index.ts'
 import { WATCHDOG_CONTAINER } from '../../lab/world/cluster/home-cluster.ts'
+import type { LabEndpoint } from './guest-access.ts'
 import { LabContainer, type WatchdogContext } from './lab-container.ts'
 import type { LabControlResult } from './lab-control.ts'
 import type { LabPaths } from './lab-directory.ts'
@@ -16,14 +17,19 @@ export function readInstallerOptions({ installerOptions }: LabPaths): InstallerO
   return existsSync(installerOptions) ? JSON.parse(readFileSync(installerOptions, 'utf8')) : undefined
 }
 
+/** The search for applications tries only their usual ports. */
+export function listDiscoverableEndpoints(lab: Lab): LabEndpoint[] {
+  return lab.applications().map(({ address, port, usualPort }) => ({ address, port, apparentPort: usualPort }))
+}
+
 /** The watchdog's container as `install.sh` leaves it for `setup`: it has a token, but no configuration. */
 export class FreshInstallation {
   readonly #context: WatchdogContext
   #container: LabContainer | undefined
 
   constructor(context: WatchdogContext, paths: LabPaths) {
-    this.#context = context
     const { lab } = context
+    this.#context = { ...context, endpoints: listDiscoverableEndpoints(lab) }
     const [node] = lab.state().hosts
     if (node === undefined) throw new Error('The lab has no node.')
     const options: InstallerOptions = {

@@ -2,22 +2,33 @@ import type { ApplicationReply } from '../../core/state/features/applications.ts
 import type { ApplicationTarget } from '../../engine/guests/applications/probes.ts'
 import type { GuestAccess } from '../proxmox/deps.ts'
 
-export type LabEndpoint = { readonly address: string; readonly port: number }
+export type LabEndpoint = {
+  readonly address: string
+  readonly port: number
+  /** The port at which the watchdog sees the application, if that differs. Its probes are forwarded to `port`. */
+  readonly apparentPort?: number
+}
 
 /**
  * Confines the probes of guests to the lab's own web servers. On loopback, any other port could be a service of this
  * machine, and even a dead guest would reply to a ping.
  */
 export function createGuestAccess(endpoints: readonly LabEndpoint[]): GuestAccess {
-  const isServed = (target: ApplicationTarget) =>
-    endpoints.some(({ address, port }) => address === target.host && port === target.port)
+  const findEndpoint = (target: ApplicationTarget) =>
+    endpoints.find(({ address, port, apparentPort = port }) => address === target.host && apparentPort === target.port)
   return {
     addresses: new Set(endpoints.map(({ address }) => address)),
     ping: async () => ({ responded: [], unresponsive: [] }),
     async probe(targets, send) {
-      const replies = await send(targets.filter(isServed))
-      const refusals = targets.filter((target) => !isServed(target)).map((target) => [target, refuse(target)] as const)
-      return new Map([...replies, ...refusals])
+      const replies = new Map<ApplicationTarget, ApplicationReply>()
+      const originals = new Map<ApplicationTarget, ApplicationTarget>()
+      for (const target of targets) {
+        const endpoint = findEndpoint(target)
+        if (endpoint === undefined) replies.set(target, refuse(target))
+        else originals.set({ ...target, port: endpoint.port }, target)
+      }
+      for (const [sent, reply] of await send([...originals.keys()])) replies.set(originals.get(sent) ?? sent, reply)
+      return replies
     },
   }
 }

@@ -38,6 +38,7 @@ export type WatchdogContext = {
   readonly narrator: Narrator
   /** The watchdog's configuration file. */
   readonly file: string
+  readonly endpoints: readonly LabEndpoint[]
   readonly onFatal: (sentence: string) => void
 }
 
@@ -88,11 +89,11 @@ export class LabContainer {
   }
 
   #spawn(node: ClusterNode): void {
-    const { lab, clock, narrator, file } = this.#options
+    const { clock, narrator, file, endpoints } = this.#options
     const { wallMs, monoMs } = clock.now()
     const boot: ContainerBoot = {
       file,
-      endpoints: lab.applications().map(({ address, port }) => ({ address, port })),
+      endpoints,
       pace: clock.pace,
       wallOffsetMs: wallMs - monoMs,
       bootId: currentBoot(node)?.id ?? '',

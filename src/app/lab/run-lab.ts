@@ -200,7 +200,8 @@ async function runWatchdogInLab(
     fatalError = sentence
     interruptController.abort()
   }
-  const context = { lab, clock, narrator, file: paths.configuration, onFatal }
+  const endpoints = lab.applications().map(({ address, port }) => ({ address, port }))
+  const context = { lab, clock, narrator, file: paths.configuration, endpoints, onFatal }
   const started =
     options.fresh === true
       ? leaveToSetup(context, paths)
@@ -239,10 +240,10 @@ type LabWatchdog = {
 }
 
 async function startInThisProcess(
-  { lab, file, clock, onFatal }: WatchdogContext,
+  { file, endpoints, clock, onFatal }: WatchdogContext,
   nodes: SimulatedNodes,
 ): Promise<Result<LabWatchdog>> {
-  const started = await startLabDaemon(file, lab.applications(), { clock, nodeAccess: nodes, onFatal })
+  const started = await startLabDaemon(file, endpoints, { clock, nodeAccess: nodes, onFatal })
   return started.ok ? { ...started, tcp: () => started.http.tcp() } : started
 }
 

@@ -8,6 +8,7 @@ import { LabError } from './lab-error.ts'
 import { Listener } from './listener.ts'
 
 const LOGIN_PATH = '/login'
+const LAB_PORT_OFFSET = 20_000
 
 /** The web server of a guest's application. Its port is closed while the application does not work. */
 export type ApplicationServer = {
@@ -16,6 +17,8 @@ export type ApplicationServer = {
   readonly name: string
   readonly address: string
   readonly port: number
+  /** The port that the real application has. */
+  readonly usualPort: number
   follow(): Promise<void>
   stop(): Promise<void>
 }
@@ -41,6 +44,7 @@ export async function serveApplication(
     name: page.name,
     address,
     port,
+    usualPort: page.port - LAB_PORT_OFFSET,
     follow: () =>
       listener.set(isReachable(world, guest) && guest.applications.some(isWorking) ? 'answering' : 'closed'),
     stop: () => listener.stop(),
