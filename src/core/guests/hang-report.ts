@@ -70,11 +70,16 @@ export function isReportedHung(alerts: State['alerts'], key: string): boolean {
   return alerts[toRecordKey('ProxmoxGuestHung', key)]?.raised?.holds === true
 }
 
-/** Says how the owner can reset a hung VM. The button cannot remove a lock. */
-export function adviseOnReset(guest: GuestModel, model: ClusterModel, monitor: GuestMonitorState): string {
+/** Says how the owner can reset a hung VM. It leaves the button out if `blocker` would refuse that. */
+export function adviseOnReset(
+  guest: GuestModel,
+  model: ClusterModel,
+  monitor: GuestMonitorState,
+  blocker = findClusterResetBlocker(guest, model),
+): string {
   const { vmid, node, lock } = guest
-  const reset = `qm reset ${vmid}${isHalted(monitor) ? ` && qm resume ${vmid}` : ''}`
-  return lock === undefined || isLockInUse(guest, model)
-    ? `If it stays hung, press “Reset VM” in the watchdog’s web UI, or run \`${reset}\` on ${node}.`
-    : `If it stays hung, run \`qm unlock ${vmid} && ${reset}\` on ${node}.`
+  const button = blocker === undefined ? 'press “Reset VM” in the watchdog’s web UI, or ' : ''
+  const unlock = lock === undefined || isLockInUse(guest, model) ? '' : `qm unlock ${vmid} && `
+  const resume = isHalted(monitor) ? ` && qm resume ${vmid}` : ''
+  return `If it stays hung, ${button}run \`${unlock}qm reset ${vmid}${resume}\` on ${node}.`
 }

@@ -346,7 +346,8 @@ export class GuestRecovery {
   }
 
   #reportBlockedReset(guest: GuestModel, { code, sentence }: Hold, reset?: RecordedReset): void {
-    const advice = adviseOnReset(guest, this.#deps.model(), this.#tracks.getState(guest.id))
+    const stallCause = reset && 'stallCause' in reset.evidence ? reset.evidence.stallCause : undefined
+    const advice = adviseOnReset(guest, this.#deps.model(), this.#tracks.getState(guest.id), stallCause)
     this.#raiseHungAlert(
       guest,
       code,

@@ -51,6 +51,7 @@ function GuestDetailsView({ guest, overview }: { guest: GuestDetails; overview: 
           <MuteButton guest={guest} />
         </div>
       </div>
+      <GuestSilences guest={guest} overview={overview} />
       <div class="columns">
         <div class="stack">
           <Graphs subject={{ cluster, target }} />
@@ -63,7 +64,6 @@ function GuestDetailsView({ guest, overview }: { guest: GuestDetails; overview: 
           </Card>
         </div>
         <div class="first stack">
-          <GuestSilences guest={guest} overview={overview} />
           {guest.applications && <GuestApplications view={guest.applications} overview={overview} />}
           {guest.comeback && <GuestComeback {...guest.comeback} />}
           <Card title="Details">
