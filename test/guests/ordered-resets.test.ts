@@ -141,3 +141,11 @@ test('an order resets and resumes a panicked VM that has used up its automatic r
   await order(site)
   expect(actions(site)).toEqual(['reset', 'resume', 'reset', 'resume'])
 })
+
+test('an order begins only after the poll that is under way', async () => {
+  const site = await openHungSite()
+  const readPrivileges = vi.spyOn(site.parts.watch, 'permissions')
+  const save = vi.spyOn(site.guestStates(), 'save')
+  await Promise.all([site.monitor().poll(), order(site)])
+  expect(save).toHaveBeenCalledBefore(readPrivileges)
+})

@@ -1,4 +1,4 @@
-import type { Permissions } from '../audit/access/privileges.ts'
+import type { ExternalFacts } from '../cluster/external-facts.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
 import type { Hold } from '../codes.ts'
 import {
@@ -25,7 +25,7 @@ import {
 // An operator may order the reset of a VM that has been reported as hung. That needs neither consent nor earlier
 // probes, and no limit refuses it.
 
-type OrderContext = Omit<RecoveryContext, 'policy'> & { readonly state: State; readonly privileges?: Permissions }
+type OrderContext = Omit<RecoveryContext, 'policy'> & Pick<ExternalFacts, 'privileges'> & { readonly state: State }
 
 const NOT_HUNG = { code: 'wrong-state', sentence: 'It is not reported as hung.' }
 
@@ -44,7 +44,7 @@ export function collectResetOrderEvidence(context: OrderContext): ResetOrderEvid
 }
 
 /** `setup` has created this role for every token that may ping agents, and so report a hang. */
-function checkResetPrivilege(guest: GuestModel, privileges: Permissions | undefined): Hold | undefined {
+function checkResetPrivilege(guest: GuestModel, privileges: ExternalFacts['privileges']): Hold | undefined {
   if (checkPrivilege(guest, { privileges }) === undefined) return undefined
   const command = 'pveum role modify ProxmoxWatchdogGuests --append 1 --privs VM.PowerMgmt'
   return {

@@ -351,7 +351,7 @@ export class GuestRecovery {
     this.#raiseHungAlert(
       guest,
       code,
-      `${formatGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. It will not be reset. ${sentence} ${advice} (Reason code: ${code})`,
+      `${formatGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. It will not be reset. ${sentence} (Reason code: ${code}) ${advice}`,
       reset,
     )
   }
