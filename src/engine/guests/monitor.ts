@@ -5,7 +5,6 @@ import type { GuestRun } from '../../core/cluster/guest-runs.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { isSampleDue, selectGuestsToPoll } from '../../core/guests/activity.ts'
-import { ROUND_INTERVAL_MS } from '../../core/guests/applications/schedule.ts'
 import { isReportedHung } from '../../core/guests/hang-report.ts'
 import { findSignWait } from '../../core/guests/life-signs.ts'
 import { wasResetInLastDay } from '../../core/guests/recover.ts'
@@ -68,18 +67,27 @@ export class GuestMonitor {
   /** Polls until the monitor is stopped. Applications and signs of life have their own timers, so that their timeouts delay no reset. */
   async run(): Promise<void> {
     await Promise.all([
-      this.#repeat(this.deps.intervalMs, () => this.poll()),
-      this.#repeat(ROUND_INTERVAL_MS, () => this.#pollApplications()),
-      this.#repeat(SIGN_INTERVAL_MS, () => this.#pollSigns()),
+      this.#repeat(
+        () => this.deps.intervalMs,
+        () => this.poll(),
+      ),
+      this.#repeat(
+        () => this.applications.firstScan.getRoundIntervalMs(),
+        () => this.#pollApplications(),
+      ),
+      this.#repeat(
+        () => SIGN_INTERVAL_MS,
+        () => this.#pollSigns(),
+      ),
     ])
   }
 
-  async #repeat(intervalMs: number, poll: () => Promise<void>): Promise<void> {
+  async #repeat(getIntervalMs: () => number, poll: () => Promise<void>): Promise<void> {
     const { clock, signal, log } = this.deps
-    await clock.sleep(intervalMs, signal)
+    await clock.sleep(getIntervalMs(), signal)
     while (!signal.aborted) {
       await poll().catch((error) => log('error', `Internal error while watching guests: ${error?.stack ?? error}`))
-      await clock.sleep(intervalMs, signal)
+      await clock.sleep(getIntervalMs(), signal)
     }
   }
 
@@ -87,10 +95,12 @@ export class GuestMonitor {
     if (!this.applications.isInUse()) return
     if (!this.isLeader) return this.applications.followLeader()
     const surroundings = this.applications.getSurroundings()
+    if (this.applications.firstScan.holdsRound(surroundings)) return
     const guests = await this.#checker.runRound(surroundings)
     if (this.deps.signal.aborted || !this.isLeader) return this.applications.forgetAll()
     await this.restarts.step(guests, surroundings)
     this.applications.saveRound(surroundings)
+    this.applications.firstScan.endRound(surroundings)
   }
 
   async #pollSigns(): Promise<void> {

@@ -2,7 +2,9 @@ import type { AlertRow, OverviewSections, ProblemRow } from '../../api/page.ts'
 import type { Host, Status } from '../../api/status.ts'
 import { formatHealthySummary, formatIsolationNotice } from '../../api/text/status.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
-import { formatCount, formatList } from '../../core/format.ts'
+import { formatCount, formatList, formatShortList } from '../../core/format.ts'
+import type { FirstScanProgress } from '../../core/state/features/applications.ts'
+import { MINUTE_MS } from '../../core/time.ts'
 import { mapInSteps } from '../../io/event-loop.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { WatchedClusterModel } from './cluster-models.ts'
@@ -12,12 +14,16 @@ import { buildProblemRows } from './problem-rows.ts'
 /** The maximum number of alerts that the page lists, starting with the newest. For older alerts it shows only a count. */
 export const MAX_PAGE_ALERTS = 200
 
+/** After this time, a cluster that has not been read is no longer explained by the watchdog's start. */
+const MAX_STARTING_MS = 2 * MINUTE_MS
+
 type Headline = OverviewSections['headline']
 
 type Site = {
   readonly status: Status
   readonly models: readonly ClusterModel[]
   readonly guests: readonly AssessedGuest[]
+  readonly firstScan: FirstScanProgress | undefined
 }
 
 /**
@@ -33,7 +39,8 @@ export async function assessSite(
   const models = clusters.map(({ model }) => model)
   const problems = buildProblemRows(status, models, alerts, daemon.state(), daemon.now())
   const guests = (await mapInSteps(models, (model) => assessGuests(daemon, model, problems))).flat()
-  return { headline: buildHeadline({ status, models, guests }, problems), problems, guests }
+  const firstScan = daemon.applicationChoices?.()?.getFirstScan()
+  return { headline: buildHeadline({ status, models, guests, firstScan }, problems), problems, guests }
 }
 
 /**
@@ -42,7 +49,9 @@ export async function assessSite(
  * 2. The first serious problem.
  * 3. Planned work in progress.
  * 4. The number of firing alerts that are not listed.
- * 5. How many hosts, guests and applications are up. In the three cases before, this becomes the note.
+ * 5. The applications that are failing, but are not down yet.
+ * 6. The progress of the first scan for applications.
+ * 7. How many hosts, guests and applications are up. In cases 2 to 5, this becomes the note.
  */
 function buildHeadline(site: Site, problems: readonly ProblemRow[]): Headline {
   const { health } = site.status
@@ -61,9 +70,37 @@ function buildHeadline(site: Site, problems: readonly ProblemRow[]): Headline {
     return { tone: topProblem.tone, sentence: `${topProblem.title}.`, problem: topProblem.id, note }
   const firingCount = Object.values(health.alerting?.firing ?? {}).reduce((sum, count) => sum + count, 0)
   const unlistedAlerts = firingCount - MAX_PAGE_ALERTS
-  if (unlistedAlerts <= 0) return summary
+  if (unlistedAlerts <= 0) return describeFailing(site, note) ?? describeFirstScan(site) ?? summary
   const alerts = formatCount(unlistedAlerts, 'older alert is', 'older alerts are')
   return { tone: 'warning', sentence: `${alerts} firing but not listed.`, note }
+}
+
+function describeFailing({ guests }: Site, summary: string): Headline | undefined {
+  const names = guests.flatMap(({ failingApplications }) => failingApplications)
+  if (names.length === 0) return undefined
+  return {
+    tone: 'warning',
+    sentence: `${formatShortList(names, 2, 1)} ${names.length === 1 ? 'is' : 'are'} not answering.`,
+    note: `This is reported if it lasts. ${summary}`,
+  }
+}
+
+function describeFirstScan({ firstScan, models, status }: Site): Headline | undefined {
+  const isRead = models.every(({ trusted }) => trusted)
+  if (firstScan === undefined || (!isRead && status.started.agoMs > MAX_STARTING_MS)) return undefined
+  const { scannedGuests, totalGuests } = firstScan
+  // After a restart, the scan may have no guest left, and only probes the applications that it has found.
+  if (scannedGuests === totalGuests)
+    return {
+      tone: 'info',
+      sentence: 'The watchdog is reading your guests from Proxmox.',
+      note: 'Next, it looks for their applications, and you choose which of them ring.',
+    }
+  return {
+    tone: 'info',
+    sentence: `Looking for applications: ${scannedGuests} of ${formatCount(totalGuests, 'guest')} done.`,
+    note: 'Next, you choose which of them ring.',
+  }
 }
 
 /** A host, guest or application that cannot be read is `unknown`, and counts as neither up nor down. */
