@@ -82,7 +82,9 @@ test.for<[string, Happening]>([
 test('with recovery off, a lock without a task hides no hang', async () => {
   const site = await openHungSite({ web: { lock: 'snapshot' } })
   await site.pass(7)
-  expect(site.messages('guest-hung')).toEqual([expect.stringContaining('stays hung, run `qm unlock 100 && qm reset 100')])
+  expect(site.messages('guest-hung')).toEqual([
+    expect.stringContaining('stays hung, run `qm unlock 100 && qm reset 100'),
+  ])
 })
 
 test('with recovery off, the agent of a VM is not pinged during its snapshot', async () => {
