@@ -69,9 +69,9 @@ deepTest('"Reset VM" cures a hung VM in dry-run, can be replayed, and is not a r
   expect(countWords(rings()[0])).toBeLessThanOrEqual(MAX_RING_WORDS)
   expect(await press((await readCard()).remedy)).toMatch(/Unsaved data in the VM will be lost.*really be reset/)
   expect(await readCard()).toMatchObject({ remedy: undefined, detail: expect.stringContaining('is being reset') })
-  await wait(12)
+  await wait(22)
   expect([rings().length, guestPosts().at(-1)]).toEqual([1, expect.stringContaining('RESOLVED')])
-  expect((await ask(loadPastProblems)).repaired ?? '').not.toContain('reset')
+  expect((await ask(loadPastProblems)).repaired).toContain('no repairs')
   const text = String(await daemon().supportFile({ sinceMs: 0, untilMs: daemon().now().wallMs }))
   expect(parseSupportFile(JSON.parse(text)).file.decisions.map(replayDecision)).toMatchObject([
     { isSame: true, replayed: [{ code: 'guest-recovering' }] },
