@@ -3,6 +3,7 @@ import { addPort, choose, GUEST, JELLYFIN } from '../../../../test/support/core/
 import { APPLICATION_ORIGINS, APPLICATION_STATES } from '../../state/features/applications.ts'
 import { applyAnswers, applyChoice, followIdentity, isConsentOffered, listConfirmableIds } from './choices.ts'
 import { listUndiscovered, listWatched } from './health.ts'
+import { chooseProtocol } from './protocols.ts'
 
 const { id } = JELLYFIN
 const DOWN = { ...GUEST, record: { ...GUEST.record, down: [{ id, sinceMs: 1, outageMs: 1 }] } }
@@ -128,4 +129,18 @@ test('restarts are not offered for a guest that would never be restarted, or tha
   )
   expect(offers).toEqual([true, false, false, false])
   expect(isConsentOffered({ applications: [{ state: 'ignored' }, { state: 'learning' }] })).toBe(false)
+})
+
+test('an application that is confirmed in bulk is spared requests after a 401, unlike one that is confirmed alone', () => {
+  const guests = [applyAnswers(GUEST, [{ id, rings: true }]), choose(GUEST, { do: 'confirm', id })]
+  const listProtocols = (logins) => guests.map(({ record }) => chooseProtocol({ logins }, record.applications[0]))
+  expect(listProtocols({})).toEqual(['http', 'http'])
+  expect(listProtocols({ [id]: 'asked' })).toEqual(['tcp', 'http'])
+})
+
+test('"Only warn" is an answer, whether or not the application rang before', () => {
+  for (const guest of [GUEST, choose(GUEST, { do: 'confirm', id })]) {
+    const [application] = choose(guest, { do: 'unconfirm', id }).record.applications
+    expect(listConfirmableIds({ applications: [{ ...application, state: 'up' }] })).toEqual([])
+  }
 })

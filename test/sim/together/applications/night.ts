@@ -19,6 +19,7 @@ export async function open(
     sections = {},
     prepare = undefined,
     audience = new Audience(),
+    settleMinutes = undefined,
   } = {},
 ) {
   const find = ({ cluster }, vmid) => cluster.guests.find((each) => each.vmid === vmid)
@@ -36,6 +37,7 @@ export async function open(
       prepare?.(site)
     },
     audience,
+    settleMinutes,
   )
   const posts = () => audience.on('slack').flatMap(({ text }) => (/applicat|probes of|port 80/i.test(text) ? text : []))
   const daemon = () => site.watchdog.daemon

@@ -25,7 +25,11 @@ deepTest('the headline counts what is up, and a guest with a dead application co
   `)
   act('application-die')
   await wait(2)
-  expect((await look()).headline).toMatchObject({ tone: 'unknown', sentence: expect.stringContaining('1 of 2 app') })
+  expect((await look()).headline).toMatchObject({
+    tone: 'warning',
+    sentence: 'Port 8096 in minecraft is not answering.',
+    note: expect.stringContaining('1 of 2 app'),
+  })
   await wait(7)
   const { headline, guests } = await look()
   expect(headline).toMatchObject({ tone: 'critical', note: expect.stringContaining('1 of 2 applications are up') })

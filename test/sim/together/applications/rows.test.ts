@@ -13,8 +13,8 @@ deepTest('a row follows a confirmation, the consent to restarts, a pause and a s
   const night = await open({ discover: true })
   const silence = (...matchers) =>
     night.daemon().alerting.createSilence({ matchers, forMs: 60_000, by: 'anna', comment: '' })
-  await night.wait(70)
-  expect(await listOutlooks(night)).toEqual(['Warns', 'Warns'])
+  await night.wait(1)
+  expect(await listOutlooks(night)).toEqual(['Only warns', 'Only warns'])
   expect(night.daemon().applicationChoices().confirmAll('anna').sentence).toBe('anna let 2 applications ring.')
   night.choose({ do: 'allow-restart', isAllowed: true })
   expect(await listOutlooks(night)).toEqual(['Rings', 'Restarts guest, then rings'])

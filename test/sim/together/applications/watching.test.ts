@@ -31,8 +31,10 @@ deepTest('a found application gets one warning, and none again once the owner ha
   expect(probedAt(ADDRESS)).not.toContain(`http://${ADDRESS}:8096/`)
 })
 
-deepTest('a port that has answered for less than an hour is not watched', async () => {
-  const { wait, act, posts } = await open(DISCOVER)
+deepTest('a port that opens after the first scan, and has answered for less than an hour, is not watched', async () => {
+  const { site, guest, wait, act, posts } = await open(DISCOVER, { guest: { applications: [] } })
+  guest.applications = [{ port: 8096 }]
+  site.watchdog.kill()
   await wait(50)
   act('application-remove')
   await wait(25)

@@ -10,7 +10,12 @@ import type { SiteSpec } from '../sites/traits.ts'
 export const FIXED = 'This story no longer fails. Turn it into an ordinary test.'
 
 /** Returns a site whose watchdog has read everything once. `prepare` runs before the watchdog starts. */
-export async function openSite(spec: SiteSpec, prepare?: (site: Site) => void, audience = new Audience()) {
+export async function openSite(
+  spec: SiteSpec,
+  prepare?: (site: Site) => void,
+  audience = new Audience(),
+  settleMinutes = 3,
+) {
   const site = new Site(buildLayout(spec), 0)
   onTestFinished(() => {
     for (const watchdog of site.watchdogs) watchdog.close()
@@ -20,7 +25,7 @@ export async function openSite(spec: SiteSpec, prepare?: (site: Site) => void, a
   connectChannels(site, audience)
   prepare?.(site)
   const wait = (minutes: number, isOver?: () => boolean) => site.pass(minutes * MINUTE, isOver)
-  await wait(3)
+  await wait(settleMinutes)
   return {
     site,
     wait,
