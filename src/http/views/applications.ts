@@ -5,11 +5,12 @@ import {
   countApplications,
   describeLastProbe,
   type GuestReport,
+  listConfirmableIds,
 } from '../../core/checks/guests/application-results.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Hold } from '../../core/codes.ts'
 import { formatGuestName } from '../../core/format.ts'
-import { isConsentOffered, listConfirmableIds } from '../../core/guests/applications/choices.ts'
+import { isConsentOffered } from '../../core/guests/applications/choices.ts'
 import { sumByDay } from '../../core/guests/applications/periods.ts'
 import type { ApplicationStatus } from '../../core/state/features/applications.ts'
 import type { Instant } from '../../core/time.ts'

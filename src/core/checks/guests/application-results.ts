@@ -1,6 +1,5 @@
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { formatCount, formatGuestName, stripFinalPeriod } from '../../format.ts'
-import { listConfirmableIds } from '../../guests/applications/choices.ts'
 import type { ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
 import type { CheckMetric, CheckRow, ClusterContext } from '../frame/check.ts'
@@ -22,6 +21,14 @@ export function buildGuestReports({ model, evidence: { applications } }: Cluster
 export const listGuestReports = memoizeByIdentity(buildGuestReports)
 
 export const isWatched = ({ state }: ApplicationStatus) => state !== 'ignored' && state !== 'learning'
+
+/** Lists what "Let them ring" covers: the found applications that respond, unless their owner wants only a warning. */
+export function listConfirmableIds({ applications, notWatched }: ApplicationReport): string[] {
+  if (notWatched !== undefined) return []
+  return applications
+    .filter(({ origin, state, isRingDeclined }) => origin === 'found' && state === 'up' && !isRingDeclined)
+    .map(({ id }) => id)
+}
 
 const listUnwatchedGuests = (context: ClusterContext) =>
   listGuestReports(context).flatMap(({ guest, notWatched }) =>

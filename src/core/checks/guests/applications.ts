@@ -4,7 +4,6 @@ import type { GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
 import { CONSOLE_TASKS, isRunning, isTaskForGuest } from '../../cluster/tasks.ts'
 import { capitalize, formatDurationText, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
-import { formatApplication } from '../../guests/applications/ports.ts'
 import type { ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import { findGuestById, isGuestListFresh } from '../frame/subjects.ts'
@@ -59,7 +58,7 @@ function describeProbes(
 ): string {
   const failures = [...Map.groupBy(failed, ({ detail = 'no answer' }) => stripFinalPeriod(detail))].map(
     ([detail, some]) =>
-      `${formatShortList(some.map((each) => formatApplication({ ...each, name: undefined })))}: ${detail}`,
+      `${formatShortList(some.map(({ id, host }) => (host === undefined ? `port ${id}` : id)))}: ${detail}`,
   )
   const target =
     address === undefined || failed.some(({ host }) => host !== undefined) ? formatGuestName(guest) : address

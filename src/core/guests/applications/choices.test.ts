@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { addPort, choose, GUEST, JELLYFIN } from '../../../../test/support/core/guest-applications.ts'
+import { listConfirmableIds } from '../../checks/guests/application-results.ts'
 import { APPLICATION_ORIGINS, APPLICATION_STATES } from '../../state/features/applications.ts'
-import { applyAnswers, applyChoice, followIdentity, isConsentOffered, listConfirmableIds } from './choices.ts'
+import { applyAnswers, applyChoice, followIdentity, isConsentOffered } from './choices.ts'
 import { listUndiscovered, listWatched } from './health.ts'
 import { chooseProtocol } from './protocols.ts'
 
@@ -72,7 +73,7 @@ test('only an added application can be deleted, and its outage ends with it', ()
   })
 })
 
-test('"Confirm all" covers only the found applications that are watched and answer', () => {
+test('"Let them ring" covers only the found applications that are watched and answer', () => {
   const applications = APPLICATION_ORIGINS.flatMap((origin) =>
     APPLICATION_STATES.map((state) => ({ id: `${origin} ${state}`, origin, state })),
   )
@@ -117,7 +118,7 @@ test('the removal of a node, or of the same ID in another cluster, leaves the ch
   expect(follow({ from: { cluster: 'other', guest: 'lxc/100' } })).toEqual([])
 })
 
-test('"Confirm all" leaves the other applications of a guest as they are', () => {
+test('"Let them ring" leaves the other applications of a guest as they are', () => {
   const { applications } = applyAnswers(choose(GUEST, addPort(81)), [{ id, rings: true }]).record
   expect(applications.map(({ origin }) => origin)).toEqual(['confirmed', 'added'])
 })

@@ -131,14 +131,6 @@ function deleteApplication({ record, now }: GuestApplications, application: Appl
 const isListed = (guest: GuestApplications, { id }: Application) =>
   listApplications(guest).some((each) => each.id === id)
 
-/** Lists what "Let them ring" covers: the found applications that respond, unless their owner wants only a warning. */
-export function listConfirmableIds({ applications, notWatched }: ApplicationReport): string[] {
-  if (notWatched !== undefined) return []
-  return applications
-    .filter(({ origin, state, isRingDeclined }) => origin === 'found' && state === 'up' && !isRingDeclined)
-    .map(({ id }) => id)
-}
-
 /** Applies answers that were given in bulk. They change no probe, because some applications lock a client out. */
 export function applyAnswers(
   guest: GuestApplications,

@@ -161,7 +161,7 @@ test.each([
 test.each([
   ['on a standby', { getRefusalReason: () => 'standby' }, true, 'not-leader'],
   ['while an earlier change cannot be saved', undefined, false, 'store-unavailable'],
-])('"Confirm all" is refused %s', (_, gate, isSaved, code) => {
+])('"Let them ring" is refused %s', (_, gate, isSaved, code) => {
   const tracker = { save: () => isSaved, get: () => ({}), toChange() {} }
   const deps = { gate, journal: { write: () => true }, dispatch() {} }
   expect(answerApplications([{ tracker, guest: {}, answers: [] }], deps, 'anna')).toMatchObject({ code })

@@ -1,3 +1,4 @@
+import { listConfirmableIds } from '../../../core/checks/guests/application-results.ts'
 import type { ApplicationFacts } from '../../../core/cluster/external-facts.ts'
 import type { ClusterModel, GuestModel } from '../../../core/cluster/model-types.ts'
 import { formatCount, formatGuestName, formatShortList } from '../../../core/format.ts'
@@ -5,7 +6,6 @@ import {
   type ApplicationChoice,
   applyAnswers,
   applyChoice,
-  listConfirmableIds,
   type RingAnswer,
 } from '../../../core/guests/applications/choices.ts'
 import { measureUptimeMs, type Surroundings } from '../../../core/guests/applications/excuses.ts'

@@ -225,5 +225,5 @@ deepTest('the ring for an application names the full disk of its guest', async (
   await wait(90, () => daemon().state().alerts['PveGuestDiskFull/main/qemu/103'] !== undefined)
   act('application-die')
   await wait(8)
-  expect(posts().at(-1)).toMatch(/CRITICAL.*probes of.*% full/s)
+  expect(posts().at(-1)).toMatch(/CRITICAL.*% full.*probes of/s)
 })

@@ -59,7 +59,7 @@ test.each([
   expect(night.requests()).toEqual([])
 })
 
-deepTest('"Confirm all" is one write for all clusters, and is refused if that fails', () => {
+deepTest('"Let them ring" is one write for all clusters, and is refused if that fails', () => {
   const targets = ['home', 'away'].map((change) => ({
     tracker: { save: () => true, get: () => ({}), toChange: () => change },
     guest: {},

@@ -211,7 +211,7 @@ test('a login or a wrong protocol costs one request, also across a restart while
     { port: 8090, protocol: 'https', status: 401 },
     { port: 9091, status: 401 },
   ]
-  const { site, wait, choose, daemon } = await open(DISCOVER, { guest: { applications } })
+  const { site, wait, choose, daemon } = await open(DISCOVER, { guest: { applications, sinceMs: 0 } })
   await wait(3)
   site.watchdog.kill()
   await wait(4)
@@ -225,5 +225,5 @@ test('a login or a wrong protocol costs one request, also across a restart while
     { state: 'learning', detail: 'connected; only the port is watched' },
     { state: 'up', detail: 'connected; only the port is watched' },
   ])
-  expect(summarizeApplications(countAllApplications(daemon()))).toContain('1 watched (only the port of 1)')
+  expect(summarizeApplications(countAllApplications(daemon()))).toContain('2 watched (only the port of 1)')
 })
