@@ -10,6 +10,7 @@ import { describeRisk } from '../../core/risk-catalog/risk.ts'
 import type { ExitStatus } from '../exit-codes.ts'
 import { SetupAbortedError } from './dialogue.ts'
 import { passSettingsToNodes } from './node-package.ts'
+import { requireProtectedOutlets } from './outlets.ts'
 import { reconcilePrivileges, showPrivileges } from './privileges.ts'
 import { retireReplacedTokens } from './retire-token.ts'
 import {
@@ -73,6 +74,7 @@ export async function saveChanges(session: SetupSession, saveOptions: SaveOption
   const wasRunning = (await createSessionClient(session).call('health')).ok
   // The service may have been stopped on purpose, so ask before starting it even if there are no changes to save.
   const willStart = installation.kind === 'service' && options.start !== false && !wasRunning
+  requireProtectedOutlets(session)
   await refuseToAbandonWork(session, saveOptions.previousConfiguration)
   if (isChanged || session.login !== undefined) showChanges(session, saveOptions.previousConfiguration)
   else dialogue.print('plain', 'The configuration is unchanged.')

@@ -243,5 +243,3 @@ export function markLocalHost(session: SetupSession, host: string): void {
   session.draft.set(['hosts', findHostIndex(session, '--runs-on', host), 'runsHere'], true)
   session.localHostName = host
 }
-
-export { askForHosts } from './hosts.ts'

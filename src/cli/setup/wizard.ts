@@ -9,12 +9,13 @@ import { SetupAbortedError } from './dialogue.ts'
 import { type FinishOptions, finishSetup } from './finish.ts'
 import { askLastQuestions, finishFirstSetup, mayAskRunningWatchdog } from './first-evening.ts'
 import { chooseGuestRepairs } from './guest-repairs.ts'
+import { askForHosts } from './hosts.ts'
 import { recordInstalledRepairs } from './node-package.ts'
 import { applyRingOption } from './notifications.ts'
 import { askAboutOffers, offerOptionalSteps } from './offers.ts'
 import { SETUP_STEPS, type SetupStep } from './options.ts'
 import { chooseOwnGuest } from './own-guest.ts'
-import { askForHosts, chooseClusterOptions, markLocalHost } from './proxmox.ts'
+import { chooseClusterOptions, markLocalHost } from './proxmox.ts'
 import { requireRunningWatchdog } from './running-watchdog.ts'
 import { suggestServiceInstall } from './service-commands.ts'
 import type { SetupSession } from './session.ts'
@@ -59,7 +60,7 @@ export async function runWizard(
   const selectedSteps = new Set(steps)
   for (const step of SETUP_STEPS) {
     if (selectedSteps.has(step)) await runStep(session, step, onlyStep !== undefined)
-    if (step !== 'proxmox') continue
+    if (step !== 'hosts') continue
     if (isNew && draft.entries(['hosts']).length === 0) await askForHosts(session)
     if (isNew) proposeSettings(draft, 'first-hosts', { gateway: defaultGateway(), host: session.localHostName })
     if (options.runsOn !== undefined) markLocalHost(session, options.runsOn)
@@ -71,7 +72,7 @@ export async function runWizard(
     await chooseClusterOptions(session, onlyStep === 'proxmox')
   }
   await chooseOwnGuest(session, steps.includes('proxmox') || steps.includes('power'))
-  if (isNew && options.pagePort === undefined) await chooseFreePort(session)
+  if (isNew && !dialogue.has('pagePort')) await chooseFreePort(session)
   if (steps.includes('page')) setPageUrl(session, previousConfiguration)
   if (steps.includes('proxmox') && !selectedSteps.has('pbs') && (await listUnwatchedStorages(session)).length > 0)
     session.suggestedCommands.set('setup pbs', 'watches the Backup Server that the cluster uses')
