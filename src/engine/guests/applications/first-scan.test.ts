@@ -49,3 +49,18 @@ test.each([
   expect(beginRound()).toEqual([])
   expect(beginRound({ policy: GUEST.policy, guests: [{ id: 'lxc/100', running: true }] })).toEqual(['lxc/100'])
 })
+
+test('the first scan waits for the settings of the guests and for the token’s privileges, but only for a minute', () => {
+  const state = healthySiteState()
+  let { now } = GUEST
+  const applications = { policy: () => GUEST.policy }
+  const deps = { watch: { cluster: 'main' }, clock: { now: () => now }, state: () => state, applications }
+  const scan = new FirstScan(deps, { hasWatchedBefore: () => false })
+  const waits = (configAgeMs, privileges) => {
+    const model = { guests: [{ running: true, configAgeMs }], trusted: true, sections: { resources: { fresh: true } } }
+    return scan.holdsRound({ state, model, facts: { privileges } })
+  }
+  expect([waits(undefined, {}), waits(0, undefined), waits(0, {})]).toEqual([true, true, false])
+  now = addMs(now, MINUTE_MS)
+  expect(waits(undefined, undefined)).toBe(false)
+})
