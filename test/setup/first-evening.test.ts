@@ -143,6 +143,7 @@ test('with a UPS, the first setup waits for the applications, but does not offer
     ['What should the watchdog do', ENTER],
     ['User name for upsd', ENTER],
     ['Use this power failure plan', ENTER],
+    ['MAC addresses', ENTER],
     ['Save these changes', ENTER],
     SKIP_SCAN,
   ])

@@ -56,7 +56,8 @@ export async function turnOffDryRun(
   if (session.configuration().mode === 'act') dialogue.print('plain', 'The watchdog is already in act mode.')
   else dialogue.print('plain', describeActMode(session.configuration()))
   draft.set(['mode'], 'act')
-  const isReady = gaps.length === 0
+  // A missing heartbeat deserves its warning, but makes no repair less safe.
+  const isReady = gaps.every(({ code }) => code === 'nobody-outside')
   return { question: `Allow the watchdog to take action${isReady ? '' : ' anyway'}?`, confirmByDefault: isReady }
 }
 

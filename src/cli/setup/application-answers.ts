@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises'
 import type { GuestApplicationsView } from '../../api/applications.ts'
+import { formatCount } from '../../core/format.ts'
 import { MINUTE_MS } from '../../core/time.ts'
 import type { Client, Reply } from '../client.ts'
 import { requesterName } from '../orders.ts'
@@ -59,7 +60,7 @@ async function askWhichRing(session: SetupSession, guests: readonly GuestApplica
       .filter(({ isUnanswered }) => isUnanswered)
       .map(({ id, title }) => ({
         value: `${toGuestKey(view)}/${id}`,
-        label: `${title} in ${labelGuest(session, view)}`,
+        label: `${labelGuest(session, view)}: ${title}`,
         application: { cluster: view.cluster, guest: view.guest, id },
       })),
   )
@@ -72,7 +73,8 @@ async function askWhichRing(session: SetupSession, guests: readonly GuestApplica
   )
   const answers = choices.map(({ value, application }) => ({ ...application, rings: ringing.includes(value) }))
   const body = { answers, by: requesterName(cli.env) }
-  printReply(session, await createSessionClient(session).call('confirmApplications', { body }))
+  const reply = await createSessionClient(session).call('confirmApplications', { body })
+  printReply(session, reply, `${ringing.length} of ${formatCount(choices.length, 'application')} will ring.`)
 }
 
 async function askWhichRestart(session: SetupSession, guests: readonly GuestApplicationsView[]): Promise<void> {
@@ -91,16 +93,21 @@ async function askWhichRestart(session: SetupSession, guests: readonly GuestAppl
   const chosen = candidates.filter((view) => allowed.includes(toGuestKey(view)))
   if (chosen.length === 0) return
   const body = { guests: chosen.map(({ cluster, guest }) => ({ cluster, guest })), by: requesterName(cli.env) }
-  printReply(session, await createSessionClient(session).call('allowRestarts', { body }))
+  const reply = await createSessionClient(session).call('allowRestarts', { body })
+  printReply(session, reply, `${formatCount(chosen.length, 'guest')} may be restarted in act mode.`)
 }
 
 function labelGuest(session: SetupSession, { title, cluster }: GuestApplicationsView): string {
-  return session.configuration().proxmox.length > 1 ? `${title} of ${cluster}` : title
+  return session.configuration().proxmox.length > 1 ? `${title} in ${cluster}` : title
 }
 
-function printReply({ dialogue }: SetupSession, reply: Reply<{ ok: boolean; sentence: string }>): void {
+function printReply(
+  { dialogue }: SetupSession,
+  reply: Reply<{ ok: boolean; sentence: string }>,
+  success: string,
+): void {
   const { ok, sentence } = reply.ok ? reply.value : reply
-  if (ok) dialogue.print('good', sentence)
+  if (ok) dialogue.print('good', `${success} You can change that on the page.`)
   else
     dialogue.print('error', `Your answer was not saved. ${sentence} You can give it on the page, under Applications.`)
 }
