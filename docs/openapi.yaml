@@ -275,6 +275,7 @@ paths:
                     type: object
                     properties:
                       watched: { type: integer }
+                      unanswered: { description: "the watched applications that have `isUnanswered`, if any", type: integer }
                       portOnly: { description: the watched applications whose probe only opens a connection, type: integer }
                       redirectOrLoginOnly: { description: "the others that answer with a redirect or a login prompt, if any", type: integer }
                       down: { type: integer }
@@ -2068,6 +2069,56 @@ paths:
                   hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
+  /api/v1/guests/reset:
+    post:
+      tags: [ guests ]
+      operationId: resetGuest
+      description: |-
+        Resets a VM that is reported as hung and still shows no sign of life, even if `guests.recover` is off. Its unsaved data is lost.
+
+        On the HTTP port, the caller must have the operator role.
+      security:
+        - token: [ operator ]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                by: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: "the caller’s name, which is recorded in the event history" }
+                cluster: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: the configured cluster name }
+                guest: { type: string, pattern: "^(?:qemu|lxc)\\/\\d{3,9}$", description: "the guest ID, such as `qemu/100` or `lxc/101`" }
+              required: [ by, cluster, guest ]
+              additionalProperties: false
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                  operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                  hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
+                required: [ ok, code, sentence ]
+        "409":
+          description: The request was refused. The `ok` field in the response is false.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                  operation: { description: "the ID of the power operation for this request, if one has started", type: string }
+                  hasWarning: { description: "set if the request has succeeded, but `sentence` includes a warning", type: boolean }
+                required: [ ok, code, sentence ]
+        default: { $ref: "#/components/responses/Error" }
   /api/v1/applications:
     get:
       tags: [ applications ]
@@ -2116,6 +2167,7 @@ paths:
                                 enum: [ up, failing, down, unknown, learning, ignored ]
                                 description: "`failing` has not lasted long enough to be `down`, and `learning` has not answered for an hour yet"
                               isEssential: { type: boolean, description: whether its failure alone justifies a restart of the guest }
+                              isUnanswered: { description: "set if it only warns, its owner has not chosen either way, and it can be confirmed now", type: boolean, const: true }
                               detail: { description: "the result of the last probe, or why there was none", type: string }
                               downSince: { type: string, format: date-time, description: a timestamp in UTC }
                               watchesOnly:
@@ -2139,6 +2191,7 @@ paths:
                           properties:
                             isAllowed: { type: boolean }
                             isConfigured: { type: boolean, description: whether the configuration sets `isAllowed` }
+                            canBeAllowed: { description: "set if restarts are not allowed yet, and would be possible", type: boolean, const: true }
                             hold:
                               description: why the guest would not be restarted
                               type: object
@@ -2154,6 +2207,13 @@ paths:
                             failure: { description: why the restart has failed, type: string }
                           required: [ isAllowed, isConfigured ]
                       required: [ cluster, guest, title, isAddressConfirmed, applications, restart ]
+                  firstScan:
+                    type: object
+                    properties:
+                      scannedGuests: { type: integer }
+                      totalGuests: { type: integer, description: 0 until Proxmox has been read }
+                    required: [ scannedGuests, totalGuests ]
+                    description: present until the first scan has ended, whose applications are watched at once
                 required: [ guests ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/applications/choices:
@@ -2260,7 +2320,7 @@ paths:
       tags: [ applications ]
       operationId: confirmApplications
       description: |-
-        Confirms all applications that were found, are watched and answer.
+        Confirms all applications that have `isUnanswered`. It never changes how one is probed.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -2273,6 +2333,18 @@ paths:
               type: object
               properties:
                 by: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: "the caller’s name, which is recorded in the event history" }
+                answers:
+                  description: answers for exactly these found applications instead; if one is refused, nothing changes
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      cluster: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: the configured cluster name }
+                      guest: { type: string, pattern: "^(?:qemu|lxc)\\/\\d{3,9}$", description: "the guest ID, such as `qemu/100` or `lxc/101`" }
+                      id: { type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$", description: the ID of one of the guest’s applications }
+                      rings: { type: boolean }
+                    required: [ cluster, guest, id, rings ]
+                    additionalProperties: false
               required: [ by ]
               additionalProperties: false
       responses:

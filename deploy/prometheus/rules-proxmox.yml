@@ -288,7 +288,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ with $labels.vmid }}{{ . }}{{ end }}{{ with $labels.application }}{{ if or $labels.vmid }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.vmid $labels.application }} in {{ end }}cluster {{ $labels.cluster }} is down'
-          description: An application that you have confirmed, added or configured has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop, or a restart has not cured one. During a backup that has lost its storage, it may fail for 15 minutes. Open the guest’s console, and check the application and its log. If this is routine, set how long it may be off.
+          description: An application that rings has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop, or a restart has not cured one. During a backup that has lost its storage, it may fail for 15 minutes. Check its log in the guest, or choose "Restart guest" in the watchdog’s web UI. If this is routine, set how long it may be off.
           runbook_url: docs/runbook.md#pveapplicationdown
       - alert: PveApplicationMissing
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveApplicationMissing"})
@@ -296,7 +296,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.vmid }}{{ . }}{{ end }}{{ with $labels.application }}{{ if or $labels.vmid }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.vmid $labels.application }} in {{ end }}cluster {{ $labels.cluster }} has stopped answering'
-          description: An application that the watchdog has found by itself has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop. It may be dead, or it may have been removed. Check it in the guest. If it was removed or this is routine, choose "Stop watching" or how long it may be off in the watchdog’s web UI.
+          description: An application that only warns has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop. It may be dead, or it may have been removed. Check it in the guest. If it was removed or this is routine, choose "Stop watching" or how long it may be off in the watchdog’s web UI.
           runbook_url: docs/runbook.md#pveapplicationmissing
       - alert: PveApplicationRestart
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveApplicationRestart"})
@@ -312,7 +312,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} has stopped answering during its backup'
-          description: An application that you have confirmed, added or configured has not answered for an hour (or a longer `downAfter`) during the backup of its guest. Open the backup’s task log. If it is not making progress, stop the task.
+          description: An application that rings has not answered for an hour (or a longer `downAfter`) during the backup of its guest. Open the backup’s task log. If it is not making progress, stop the task.
           runbook_url: docs/runbook.md#pveapplicationstalled
       - alert: PveGuestDiskFull
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestDiskFull"})
@@ -348,7 +348,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} has stopped'
-          description: A guest without "Start at boot" has stopped without a task, and has an application that you have confirmed, added or configured. If you did not shut it down, start it in Proxmox and check the node’s journal.
+          description: A guest without "Start at boot" has stopped without a task, and has an application that rings. If you did not shut it down, start it in Proxmox and check the node’s journal.
           runbook_url: docs/runbook.md#pvegueststopped
       - alert: PveGuestOffAfterReboot
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestOffAfterReboot"})
@@ -357,7 +357,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} has stayed off after a reboot'
-          description: A guest without "Start at boot" ran until you rebooted its node, has stayed off, and has an application that you have confirmed, added or configured. Start the guest in Proxmox, and turn on "Start at boot" in its Options. To leave it off, tag it no-alert.
+          description: A guest without "Start at boot" ran until you rebooted its node, has stayed off, and has an application that rings. Start the guest in Proxmox, and turn on "Start at boot" in its Options. To leave it off, tag it no-alert.
           runbook_url: docs/runbook.md#pveguestoffafterreboot
       - alert: PveGuestStuck
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestStuck"})
