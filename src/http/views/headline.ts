@@ -81,7 +81,7 @@ function describeFailing({ guests }: Site, summary: string): Headline | undefine
   return {
     tone: 'warning',
     sentence: `${formatShortList(names, 2, 1)} ${names.length === 1 ? 'is' : 'are'} not answering.`,
-    note: `This is reported if it lasts. ${summary}`,
+    note: `That is not an outage yet. ${summary}`,
   }
 }
 
