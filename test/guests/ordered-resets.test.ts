@@ -149,3 +149,16 @@ test('an order begins only after the poll that is under way', async () => {
   await Promise.all([site.monitor().poll(), order(site)])
   expect(save).toHaveBeenCalledBefore(readPrivileges)
 })
+
+test('the attempts to resume a VM after an ordered reset end with its time to boot', async () => {
+  const site = await openGuestSite({ web: { watchdog: 'model=i6300esb,action=pause' } })
+  await site.pass(1)
+  await site.hang()
+  await site.pass(3)
+  const resume = vi.spyOn(site.vms, 'resume').mockResolvedValue(TIMEOUT)
+  await order(site)
+  await site.pass(11)
+  resume.mockRestore()
+  await site.pass(3)
+  expect([actions(site), site.isHungAlertFiring()]).toEqual([['reset'], true])
+})

@@ -9,7 +9,7 @@ import { SystemClock } from '../../src/app/system-clock.ts'
 import { Client } from '../../src/cli/client.ts'
 import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
 import { DiscordEmulator } from '../../src/lab/servers/channels/discord.ts'
-import { LAB_API_TOKEN } from '../../src/lab/servers/index.ts'
+import { LAB_API_TOKEN, LAB_CREDENTIALS } from '../../src/lab/servers/index.ts'
 import { singleNodeLab } from '../../src/lab/world/cluster/home-cluster.ts'
 import { CANCEL, ENTER, type Exchange, SetupSite } from './site.ts'
 
@@ -149,6 +149,16 @@ test('with a UPS, the first setup waits for the applications, but does not offer
   ])
   expect([exit, site.written().mode], output).toEqual(['ok', 'dry-run'])
   expect(output).toMatch(/setup act.*If mains power failed now/s)
+})
+
+test('with a power device, the first setup does not offer to end the dry-run', async () => {
+  const { site, options } = await openWithService()
+  const { address, ports } = site.lab.strip('strip')
+  const login = { username: LAB_CREDENTIALS.username, devicePasswordFile: site.secret(LAB_CREDENTIALS.password) }
+  const strip = { device: address, port: ports.klap, ...login, outlet: ['pve1=0'], protect: '3', acceptSelfCut: false }
+  const { exit, output } = await site.setup(undefined, { ...options, ...ONLY_PROXMOX, ...strip }, [...SAVE, SKIP_SCAN])
+  expect([exit, site.written().mode], output).toEqual(['ok', 'dry-run'])
+  expect(output).toMatch(/only reports.*setup act/)
 })
 
 test('on a single node, each offer can be declined, and --listen keeps the page local', async () => {

@@ -175,3 +175,12 @@ test('the outage of an application begins when its VM stalled, and not when that
   site.pass(0.1, 'unknown')
   expect(state.guestApplications[guest.id].history[JELLYFIN.id].at(-1)).toEqual({ state: 'down', sinceMs: outageMs })
 })
+
+test.for([
+  ['has stored applications', (site) => (site.watchedMs = 0)],
+  ['has searched and found none', (site) => (site.state.guestApplications = {})],
+])('no first scan follows the upgrade of a release that %s', ([, prepare]) => {
+  const site = open()
+  prepare(site)
+  expect(site.tracker.firstScan.getProgress()).toBeUndefined()
+})

@@ -128,3 +128,18 @@ deepTest('the first scan ends on a node without guests', async () => {
   site.watchdog.kill()
   expect(await waitForScan()).toEqual([])
 })
+
+deepTest('a guest that has just booted is learned as usual, while the others are watched at once', async () => {
+  const { site, act, call, wait, waitForScan } = await install({
+    prepare: (site) => site.act({ kind: 'guest-stop', guest: JELLYFIN.guest }),
+  })
+  act('guest-start')
+  // Without privileges, the other guests keep their turn until this one is old enough to be scanned.
+  const denial = denyAgents(site)
+  await wait(15)
+  denial.mockRestore()
+  site.watchdog.kill()
+  expect(await waitForScan()).toMatchObject([{ guest: OTHER.guest }])
+  const { guests } = await call('applications')
+  expect(guests.find(({ guest }) => guest === JELLYFIN.guest).applications).toMatchObject([{ state: 'learning' }])
+})

@@ -138,3 +138,11 @@ deepTest('a muted guest is still started and reset, and the failure of its node 
   await wait(5)
   expect(guestPosts()[0]).toContain('pve1 is down')
 })
+
+test('while one guest is muted, the hang of another still rings', async () => {
+  const { act, wait, mute, rings } = await openWithPage()
+  await mute()
+  act('guest-hang', { guest: 'postgres' })
+  await wait(7)
+  expect(rings()).toEqual([expect.stringContaining('postgres (101) is hung')])
+})
