@@ -101,7 +101,11 @@ test('after a skipped scan, only a person’s `setup act` asks about the applica
   const { site, options, readAnswers } = await openWithService()
   const first = await site.setup(undefined, { ...options, ...ONLY_PROXMOX }, [...SAVE, SKIP_SCAN, [ACT, false]])
   expect(first).toMatchObject({ exit: 'ok', output: expect.stringMatching(/only warn.*only reports.*setup act/s) })
-  await site.setup('act', {}, [['Which applications should ring', CANCEL]])
+  const left = await site.setup(undefined, { afterGrant: true }, [
+    ['Which applications should ring', ENTER],
+    ['Which guests may be restarted', CANCEL],
+  ])
+  expect(left.output).toContain('7 applications would not ring')
   await site.setup('act', { start: false }, [[ACT, false]])
   expect(await readAnswers()).toEqual({ mode: 'dry-run', ringing: [], restarted: [] })
   await site.setup('act', { yes: true }, [])

@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises'
 import type { GuestApplicationsView } from '../../api/applications.ts'
 import { formatCount } from '../../core/format.ts'
+import { describeUnanswered } from '../../core/guests/applications/wording.ts'
 import { MINUTE_MS } from '../../core/time.ts'
 import type { Client, Reply } from '../client.ts'
 import { requesterName } from '../orders.ts'
@@ -33,13 +34,34 @@ export async function askAboutApplications(session: SetupSession): Promise<void>
       'warning',
       `The search is taking long, and goes on. The page shows what it waits for. ${later}`,
     )
-  const guests = reply.value.guests.filter(({ applications }) => applications.some(({ isUnanswered }) => isUnanswered))
-  if (guests.length === 0) {
-    if (isScanning) dialogue.print('warning', `No application is watched yet, and the page says why. ${later}`)
-    return
-  }
-  await askWhichRing(session, guests)
-  await askWhichRestart(session, guests)
+  const { guests } = reply.value
+  const applications = guests.flatMap((view) => view.applications)
+  if (isScanning && applications.length === 0)
+    dialogue.print('warning', `No application has been found yet, and the page says why. ${later}`)
+  if (applications.some(({ state }) => state === 'learning'))
+    dialogue.print(
+      'warning',
+      `Some applications are new, or their guests have just booted. They are watched after an hour. ${later}`,
+    )
+  const unanswered = guests.filter((view) => view.applications.some(({ isUnanswered }) => isUnanswered))
+  if (unanswered.length === 0) return
+  // An owner who leaves at the second question is asked both again.
+  const answers = await askWhichRing(session, unanswered)
+  const restarted = await askWhichRestart(session, unanswered)
+  const by = requesterName(session.cli.env)
+  const ringing = `${answers.filter(({ rings }) => rings).length} of ${formatCount(answers.length, 'application')}`
+  printReply(session, await client.call('confirmApplications', { body: { answers, by } }), `${ringing} will ring.`)
+  if (restarted.length === 0) return
+  const consent = await client.call('allowRestarts', { body: { guests: restarted, by } })
+  printReply(session, consent, `${formatCount(restarted.length, 'guest')} may be restarted in act mode.`)
+}
+
+/** An owner who has left at a list of ticks could think that they count. */
+export async function warnOfUnanswered(session: SetupSession): Promise<void> {
+  const reply = await createSessionClient(session).call('applications')
+  const applications = reply.ok ? reply.value.guests.flatMap((view) => view.applications) : []
+  const { length } = applications.filter(({ isUnanswered }) => isUnanswered)
+  if (length > 0) session.dialogue.print('warning', describeUnanswered(length))
 }
 
 async function* followFirstScan(client: Client): AsyncIterable<string> {
@@ -53,8 +75,8 @@ async function* followFirstScan(client: Client): AsyncIterable<string> {
   }
 }
 
-async function askWhichRing(session: SetupSession, guests: readonly GuestApplicationsView[]): Promise<void> {
-  const { cli, dialogue } = session
+async function askWhichRing(session: SetupSession, guests: readonly GuestApplicationsView[]) {
+  const { dialogue } = session
   const choices = guests.flatMap((view) =>
     view.applications
       .filter(({ isUnanswered }) => isUnanswered)
@@ -71,30 +93,32 @@ async function askWhichRing(session: SetupSession, guests: readonly GuestApplica
       initialValue: choices.map(({ value }) => value),
     },
   )
-  const answers = choices.map(({ value, application }) => ({ ...application, rings: ringing.includes(value) }))
-  const body = { answers, by: requesterName(cli.env) }
-  const reply = await createSessionClient(session).call('confirmApplications', { body })
-  printReply(session, reply, `${ringing.length} of ${formatCount(choices.length, 'application')} will ring.`)
+  return choices.map(({ value, application }) => ({ ...application, rings: ringing.includes(value) }))
 }
 
-async function askWhichRestart(session: SetupSession, guests: readonly GuestApplicationsView[]): Promise<void> {
-  const { cli, dialogue } = session
+async function askWhichRestart(session: SetupSession, guests: readonly GuestApplicationsView[]) {
+  const { dialogue } = session
   const candidates = guests.filter(({ restart }) => restart.canBeAllowed)
-  if (candidates.length === 0) return
+  if (guests.some(({ restart }) => restart.hold?.code === 'privilege')) {
+    const command = session.command('setup proxmox --restart-guests')
+    dialogue.print(
+      'plain',
+      `The token lacks VM.PowerMgmt, so not even the page can restart a guest. It gets that with: ${command}`,
+    )
+  }
+  if (candidates.length === 0) return []
   dialogue.print(
     'plain',
     'A reboot cures many a dead application. The watchdog can try one before it rings, five minutes after a warning. It leaves a guest alone while another of its applications still answers, unless you mark the dead one as essential on the page.',
   )
   const allowed = await dialogue.multiselect(
-    'Which guests may be restarted first?',
+    'Which guests may be restarted first, before you are rung?',
     candidates.map((view) => ({ value: toGuestKey(view), label: labelGuest(session, view) })),
     { initialValue: [] },
   )
-  const chosen = candidates.filter((view) => allowed.includes(toGuestKey(view)))
-  if (chosen.length === 0) return
-  const body = { guests: chosen.map(({ cluster, guest }) => ({ cluster, guest })), by: requesterName(cli.env) }
-  const reply = await createSessionClient(session).call('allowRestarts', { body })
-  printReply(session, reply, `${formatCount(chosen.length, 'guest')} may be restarted in act mode.`)
+  return candidates
+    .filter((view) => allowed.includes(toGuestKey(view)))
+    .map(({ cluster, guest }) => ({ cluster, guest }))
 }
 
 function labelGuest(session: SetupSession, { title, cluster }: GuestApplicationsView): string {

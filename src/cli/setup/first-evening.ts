@@ -1,7 +1,7 @@
 import { findInstallation } from '../../app/setup/installation.ts'
 import type { ExitStatus } from '../exit-codes.ts'
 import { turnOffDryRun } from './act-mode.ts'
-import { askAboutApplications } from './application-answers.ts'
+import { askAboutApplications, warnOfUnanswered } from './application-answers.ts'
 import { SetupAbortedError } from './dialogue.ts'
 import {
   describePage,
@@ -73,6 +73,7 @@ export async function askLastQuestions(
   } catch (error) {
     const hasOwnerLeft = error instanceof SetupAbortedError && (error.exit === 'no' || error.exit === 'interrupted')
     if (!hasOwnerLeft) throw error
+    await warnOfUnanswered(session)
     printOutcome(session, mode)
     return error.exit === 'no' ? 'ok' : error.exit
   }

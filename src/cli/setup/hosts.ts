@@ -21,7 +21,10 @@ export async function setUpHosts(session: SetupSession, isAlone: boolean): Promi
   if (dialogue.has('hosts') || (isAlone && !dialogue.canPrompt))
     return askForHosts(session, isAlone || session.configuration().proxmox.length > 0)
   if (!isAlone) return
-  dialogue.print('plain', 'The watchdog can tell you when a router, a NAS or another device stops responding.')
+  dialogue.print(
+    'plain',
+    'The watchdog can tell you when a router, a NAS or another device stops responding. Do not add a guest of Proxmox, which is watched already.',
+  )
   const removals = listDevices(session).map(({ name, address }) => ({
     value: name,
     label: `Remove ${name}`,

@@ -1,4 +1,4 @@
-import { createInterface } from 'node:readline'
+import { clearLine, createInterface, cursorTo } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
 import { MultiSelectPrompt } from '@clack/core'
 import * as clack from '@clack/prompts'
@@ -88,7 +88,11 @@ async function showProgress(input: Readable, output: Writable, progress: AsyncIt
       line.setPrompt(prompt)
       line.prompt()
     }
-    if (!isSkipped) output.write('\n')
+    if (!isSkipped) {
+      // The last figure would look as if the work had stopped there.
+      cursorTo(output, 0)
+      clearLine(output, 0)
+    }
     return isCancelled ? undefined : !isSkipped
   } finally {
     line.close()
