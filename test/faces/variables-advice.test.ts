@@ -93,7 +93,11 @@ test('the released list of gaps advises neither `setup` nor the power failure pl
 
 test('without a file, the summary of the protection says what its features need', () => {
   const state = loadState({ ...SWITCHING, MODE: 'dry-run' })
-  const daemon = { state: () => state, now: () => NOON, info: { configuration: 'environment' } } as unknown as Daemon
+  const daemon = {
+    state: () => state,
+    now: () => NOON,
+    info: { configuration: 'environment', startedAt: NOON },
+  } as unknown as Daemon
   const views = listProtectionViews(daemon, [])
   expect(views.find(({ area }) => area === 'power')).toMatchObject({
     sentence: expect.stringMatching(/^No UPS is set up\. This needs a configuration file/),

@@ -104,7 +104,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'flap damping is off',
     edits: edit(
       `${OWN}lifecycle.ts`,
-      'registered.alert.everyTime !== true && isAlertFlapping(context, record)',
+      'registered.alert.everyTime !== true && isAlertFlapping(context, registered.alert, record)',
       'false',
     ),
     first: 'alerts: a flapping alert keeps',
@@ -135,7 +135,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a problem reported to an earlier process is resolved by the restart',
-    edits: edit(`${OWN}lifecycle.ts`, 'FLAP_COOLDOWN_MS : registered.alert.keepFiringMs', 'FLAP_COOLDOWN_MS : 0'),
+    edits: edit(`${OWN}lifecycle.ts`, '.cooldownMs : registered.alert.keepFiringMs', '.cooldownMs : 0'),
     first: 'alerts: a breadcrumb that cannot',
   },
   {

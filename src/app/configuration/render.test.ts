@@ -18,7 +18,8 @@ const MEANT: Readonly<Record<string, readonly string[]>> = {
 describe('examples', () => {
   it('no example gives a NAS the default probes, which need port 8006', () => {
     const files = globSync(['docs/*.md', 'examples/*.*', 'deploy/kubernetes/**/*.yaml'], { cwd: root })
-    const pattern = /\bnas=\d.*|name: (?:nas|truenas|synology), address(?!.*probes).*/g
+    // `setup hosts` writes `node: none`, with which that port is not needed.
+    const pattern = /(?<!setup hosts .*)\bnas=\d.*|name: (?:nas|truenas|synology), address(?!.*probes).*/g
     expect(files.flatMap((file) => readFileSync(join(root, file), 'utf8').match(pattern) ?? [])).toEqual([])
   })
 
