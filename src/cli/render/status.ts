@@ -24,7 +24,7 @@ import { formatCount, formatList, limitLines, stripFinalPeriod } from '../../cor
 import { adviseOnUnanswered } from '../../core/guests/applications/wording.ts'
 import { maxValue } from '../../core/large-arrays.ts'
 import { wrap } from '../../core/layout.ts'
-import { formatProgressText } from '../../core/problems/format.ts'
+import { formatProgressText, stripTitlePrefix } from '../../core/problems/format.ts'
 import { DAY_MS } from '../../core/time.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Paint, SEVERITY_STYLE, type Style, VERDICT_STYLE } from '../text/paint.ts'
@@ -121,11 +121,22 @@ function problemLines(problem: DisplayedProblem, canvas: Canvas): string[] {
 }
 
 /** Returns the sentences that follow a problem's title. */
-function summarizeProblem({ planned, kind, detail, doing, due, silenced, acknowledgedBy }: DisplayedProblem): string[] {
+function summarizeProblem({
+  planned,
+  kind,
+  title,
+  detail,
+  doing,
+  due,
+  silenced,
+  acknowledgedBy,
+}: DisplayedProblem): string[] {
   return [
     // Omit the details of a host problem, because the host table already shows them. Details of planned work are always
     // shown.
-    ...(detail === undefined || (kind === 'host' && planned !== true) ? [] : [detail]),
+    ...(detail === undefined || (kind === 'host' && planned !== true)
+      ? []
+      : [stripTitlePrefix(detail, title)].filter(Boolean)),
     ...(doing === undefined ? [] : [formatProgressText(doing, due?.what, due?.at.inMs)]),
     ...(silenced === true ? ['(silenced)'] : []),
     ...(acknowledgedBy === undefined ? [] : [`(acknowledged by ${acknowledgedBy})`]),

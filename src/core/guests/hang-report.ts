@@ -78,7 +78,7 @@ export function adviseOnReset(
   blocker = findClusterResetBlocker(guest, model),
 ): string {
   const { vmid, node, lock } = guest
-  const button = blocker === undefined ? 'press “Reset VM” in the watchdog’s web UI, or ' : ''
+  const button = blocker === undefined ? 'close any console and press “Reset VM” in the watchdog’s web UI, or ' : ''
   const unlock = lock === undefined || isLockInUse(guest, model) ? '' : `qm unlock ${vmid} && `
   const resume = isHalted(monitor) ? ` && qm resume ${vmid}` : ''
   return `If it stays hung, ${button}run \`${unlock}qm reset ${vmid}${resume}\` on ${node}.`

@@ -38,9 +38,13 @@ export function collectResetOrderEvidence(context: OrderContext): ResetOrderEvid
     checkResetPrivilege(guest, privileges) ??
     checkConsole(guest) ??
     findClusterResetBlocker(guest, model, guest.lock ?? monitorState.observations.sample?.lock) ??
-    // Without `guests.recover` an idle VM is not pinged, so only its page faults tell it from a hung one.
-    findMultipleHungGuestsBlocker(context, REPORT_AFTER_MS, stalledMs)
+    checkOtherHungVms(context)
   return { isOrdered: true, monitorState, blocker, now }
+}
+
+/** Without `guests.recover` an idle VM is not pinged, so only its page faults tell it from a hung one. */
+export function checkOtherHungVms(context: Omit<RecoveryContext, 'policy'>): Hold | undefined {
+  return findMultipleHungGuestsBlocker(context, REPORT_AFTER_MS, stalledMs)
 }
 
 /** `setup` has created this role for every token that may ping agents, and so report a hang. */

@@ -36,6 +36,7 @@ import {
 } from '../../core/guests/recover.ts'
 import { describeResetBasis } from '../../core/guests/reset-basis.ts'
 import {
+  checkOtherHungVms,
   collectResetOrderEvidence,
   decideResetOrder,
   isAgentAwaited,
@@ -332,7 +333,8 @@ export class GuestRecovery {
     if (isStallExplainedByCluster(guest, model, sample?.lock) || isStallExplained(toHoldTarget(guest, model))) {
       this.#recordTime(guest, 'reportDeferredAt')
     } else if (shouldReportHang(this.#tracks.getState(guest.id))) {
-      const advice = `Check its storage and its console. ${adviseOnReset(guest, model, this.#tracks.getState(guest.id))}`
+      const blocker = checkOtherHungVms({ guest, model, guestStates: this.#tracks.all, now: this.#deps.clock.now() })
+      const advice = `Check its storage and its console. ${adviseOnReset(guest, model, this.#tracks.getState(guest.id), blocker)}`
       const sentence = `${formatGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. ${reason.sentence} ${advice}`
       this.#raiseHungAlert(guest, reason.code, sentence)
     }

@@ -149,7 +149,11 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
     case 'confirm-applications':
       return [
         'confirmApplications',
-        { will: ['Each application that is up will ring if it fails, unless you have chosen that it only warns.'] },
+        {
+          will: [
+            'Each application will ring if it fails, unless it is down already or you have chosen that it only warns.',
+          ],
+        },
       ]
     case 'allow-restarts':
       return ['allowRestarts', previewRestartConsents(daemon, action.guests)]

@@ -22,11 +22,12 @@ export const listGuestReports = memoizeByIdentity(buildGuestReports)
 
 export const isWatched = ({ state }: ApplicationStatus) => state !== 'ignored' && state !== 'learning'
 
-/** Lists what "Let them ring" covers: the found applications that respond, unless their owner wants only a warning. */
+/** Lists what "Let them ring" covers: the found applications that are not down, unless their owner wants only a warning. */
 export function listConfirmableIds({ applications, notWatched }: ApplicationReport): string[] {
   if (notWatched !== undefined) return []
   return applications
-    .filter(({ origin, state, isRingDeclined }) => origin === 'found' && state === 'up' && !isRingDeclined)
+    .filter(({ origin, isRingDeclined }) => origin === 'found' && !isRingDeclined)
+    .filter(({ state }) => state === 'up' || state === 'failing')
     .map(({ id }) => id)
 }
 

@@ -91,6 +91,12 @@ function explainNoRestart(reported: ReportedGuest): string {
     : ''
 }
 
+/** A VM without a guest agent is never reported as hung, and ignores a request to reboot. */
+function adviseAfterFailedRestart({ type, vmid, running }: GuestModel): string {
+  const reset = type === 'qemu' && running ? ` If the VM hangs, run qm reset ${vmid}.` : ''
+  return `Open the guest’s console, and check the application and its log.${reset}`
+}
+
 /** A restart loop alone never restarts a guest, whether or not the application is essential. */
 function lacksEssentialMark(reported: ReportedGuest): boolean {
   const dead = listDown(reported).filter(({ down }) => !down?.isLooping)
@@ -193,6 +199,7 @@ function listFindings(
           orderFailedMs,
           relapsedMs,
           details,
+          ...(restart?.stage === 'failed' && { firstStep: adviseAfterFailedRestart(reported.guest) }),
           ...(isIntended && { isIntended }),
         },
         suppressedBy: isHeldRingDue(reported, application, context)

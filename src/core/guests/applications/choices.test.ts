@@ -73,11 +73,11 @@ test('only an added application can be deleted, and its outage ends with it', ()
   })
 })
 
-test('"Let them ring" covers only the found applications that are watched and answer', () => {
+test('"Let them ring" covers only the found applications that are watched and not down', () => {
   const applications = APPLICATION_ORIGINS.flatMap((origin) =>
     APPLICATION_STATES.map((state) => ({ id: `${origin} ${state}`, origin, state })),
   )
-  expect(listConfirmableIds({ applications })).toEqual(['found up'])
+  expect(listConfirmableIds({ applications })).toEqual(['found up', 'found failing'])
   expect(listConfirmableIds({ applications, notWatched: { code: 'duplicate' } })).toEqual([])
 })
 

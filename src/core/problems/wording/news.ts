@@ -4,6 +4,7 @@ import { MINUTE_MS, skipStep } from '../../time.ts'
 import { reportsStoppedGuest } from '../down/guest-alerts.ts'
 import { toGuestRecordKey } from '../down/guests.ts'
 import type { DownRecord } from '../down/types.ts'
+import { stripTitlePrefix } from '../format.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import {
   findFirstOfKind,
@@ -187,6 +188,7 @@ export function buildAddendum(context: MessageContext, newcomers: readonly Probl
 /** Begins a post with the alerts that have become worse, since its title may be about an earlier fault. */
 export function withWorsenings(text: ProblemText, worsened: readonly ProblemAlert[]): ProblemText {
   const descriptions = worsened.map(({ description }) => description)
-  const rest = text.lines.filter((line) => !descriptions.includes(line))
+  const repeated = descriptions.flatMap((description) => [description, stripTitlePrefix(description, text.title)])
+  const rest = text.lines.filter((line) => !repeated.includes(line))
   return { ...text, lines: [...descriptions.map((description) => `Worse than before: ${description}`), ...rest] }
 }

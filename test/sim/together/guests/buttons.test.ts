@@ -146,3 +146,36 @@ test('while one guest is muted, the hang of another still rings', async () => {
   await wait(7)
   expect(rings()).toEqual([expect.stringContaining('postgres (101) is hung')])
 })
+
+deepTest('the ring after a restart that has not helped says so once, and does not advise another', async () => {
+  const { act, wait, press, guest, guestPosts } = await openWithPage({ guests: [CHECKED] })
+  act('application-die')
+  await wait(8)
+  await press({ order: 'restart-guest', cluster: 'main', guest: 'qemu/103' })
+  guest.applications.length = 0
+  await wait(16)
+  expect(
+    guestPosts()
+      .at(-1)
+      .match(/has not helped|Restart guest|qm reset 103/g),
+  ).toEqual(['has not helped', 'qm reset 103'])
+})
+
+deepTest('the ring for a second hung VM does not advise the button, which would refuse', async () => {
+  const { act, wait, rings } = await openWithPage()
+  act('guest-hang', { guest: 'postgres' })
+  await wait(20)
+  act('guest-hang')
+  await wait(8)
+  expect(rings().at(-1)).toContain('qm reset 103')
+  expect(rings().at(-1)).not.toContain('Reset VM')
+})
+
+deepTest('"Let them ring" covers an application that has just begun to fail', async () => {
+  const { act, wait, press, rings } = await openWithPage({ discover: true })
+  act('application-die')
+  await wait(2)
+  await press({ order: 'confirm-applications' })
+  await wait(6)
+  expect(rings()).toHaveLength(1)
+})
