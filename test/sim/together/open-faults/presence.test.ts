@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { MINUTE } from '../../setup.ts'
+import { playStory } from '../sites/night.ts'
 import { FIXED, openSite } from './known-failure.ts'
 
 test('known failure: onWedged applies to a node that left its cluster and booted while the watchdog was stopped', async () => {
@@ -31,4 +32,15 @@ test('known failure: a single node stays off if a crashed watchdog has missed it
   site.act({ kind: 'shutdown', host: 'pve1' })
   await wait(10, () => cuts().length > 0)
   expect(cuts(), FIXED).toEqual(['pve1'])
+})
+
+test('known failure: a spare behind a hub rings if it hangs during packet loss', async () => {
+  const { findings } = await playStory({
+    site: { spare: 'yes', hub: 'outside' },
+    episodes: [
+      [3, 'packet loss', '', 18],
+      [4, 'hang', 'pve3'],
+    ],
+  })
+  expect(findings, FIXED).toContainEqual(expect.objectContaining({ kind: 'not rung', subject: 'pve3' }))
 })

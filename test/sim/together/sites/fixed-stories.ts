@@ -686,8 +686,8 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
     broke: 'not reported',
     site: { spare: 'yes', hub: 'outside' },
     episodes: [
-      [0, 'packet loss', '', 18],
-      [1, 'hang', 'pve3'],
+      [0.5, 'packet loss', '', 18],
+      [1.5, 'hang', 'pve3'],
     ],
   },
   'a spare that falls asleep does not get its running neighbour cut if their cables are swapped': {
