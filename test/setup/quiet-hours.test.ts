@@ -96,7 +96,7 @@ test.each([CONFIG, CONFIG + TOKYO])('neither Enter nor a script without the flag
 test.each([true, false])('with discovery set to %s, setup says whether a found application waits', async (discover) => {
   const site = await openSite(`${CONFIG}applications: { discover: ${discover} }\n`)
   const { output } = await site.setup('notifications', { quietHours: '22:00-07:00', yes: true })
-  expect(output.includes('confirm it')).toBe(discover)
+  expect(output.includes('that only warns waits too')).toBe(discover)
 })
 
 test.each([

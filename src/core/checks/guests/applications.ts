@@ -91,10 +91,13 @@ function explainNoRestart(reported: ReportedGuest): string {
     : ''
 }
 
-/** A VM without a guest agent is never reported as hung, and ignores a request to reboot. */
-function adviseAfterFailedRestart({ type, vmid, running }: GuestModel): string {
-  const reset = type === 'qemu' && running ? ` If the VM hangs, run qm reset ${vmid}.` : ''
-  return `Open the guest’s console, and check the application and its log.${reset}`
+/** Replaces the advice to restart a guest if that has not helped, or if the watchdog sees a reason against it. */
+function adviseWithoutRestart({ guest, restart, mayRestart, restartHold }: ReportedGuest): string | undefined {
+  const check = 'Open the guest’s console, and check the application and its log.'
+  if (restart?.stage !== 'failed')
+    return mayRestart && restartHold ? `${check} If this is routine, set how long it may be off.` : undefined
+  // A VM without a guest agent is never reported as hung, and ignores a request to reboot.
+  return guest.type === 'qemu' && guest.running ? `${check} If the VM hangs, run qm reset ${guest.vmid}.` : check
 }
 
 /** A restart loop alone never restarts a guest, whether or not the application is essential. */
@@ -199,7 +202,7 @@ function listFindings(
           orderFailedMs,
           relapsedMs,
           details,
-          ...(restart?.stage === 'failed' && { firstStep: adviseAfterFailedRestart(reported.guest) }),
+          firstStep: isWorthRinging(reported, application) ? adviseWithoutRestart(reported) : undefined,
           ...(isIntended && { isIntended }),
         },
         suppressedBy: isHeldRingDue(reported, application, context)
