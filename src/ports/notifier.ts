@@ -1,6 +1,7 @@
 import type { Message, MessageAlert } from '../core/alerts/message.ts'
-import type { RateLimit } from '../core/alerts/policy.ts'
+import type { ButtonMode, RateLimit } from '../core/alerts/policy.ts'
 import type { Failure, Result } from '../core/result.ts'
+import type { Button, PressReader } from './buttons.ts'
 import type { ServerSetting, SettingsSchema } from './settings.ts'
 
 export type { Message, MessageAlert }
@@ -15,6 +16,8 @@ export type SendRequest = {
   readonly edit?: string
   /** True if the edit should not notify users, because it contains no new information. */
   readonly isSilentEdit?: boolean
+  /** At most two buttons. They are set only if the notifier has `presses`, and an edit without them removes them. */
+  readonly buttons?: readonly Button[]
 }
 
 /** Stable error codes for a message that a channel did not accept. They are also used as metric label values. */
@@ -101,6 +104,8 @@ export interface Notifier {
    * periodically. `send` succeeds as soon as one server has accepted the message.
    */
   readonly servers?: readonly StatefulAlertServer[] | undefined
+  /** Set if the channel can show buttons. */
+  readonly presses?: PressReader | undefined
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome>
   /** Checks whether a message exists in the channel, if the channel's API allows that. */
   readBack?(ref: string, signal: AbortSignal): Promise<ReadBackResult>
@@ -129,6 +134,8 @@ export interface ChannelDriver<Settings = unknown> {
    * a test ring, because the program could take it for a real failure.
    */
   readonly ringAdvice?: string
+  /** Set if the service has buttons. Returns what these settings lack for them, if anything, without any request. */
+  findButtonProblem?(settings: Settings, mode: ButtonMode): string | undefined
   /** The schemes of the driver's short URLs, without the colon. The list is empty if there is no short form. */
   readonly schemes: readonly string[]
   fromUrl?(url: URL): ShortUrlParseResult<Settings>

@@ -78,6 +78,10 @@ export class UrlNotifier implements Notifier {
     return this.#delegate?.servers
   }
 
+  get presses(): Notifier['presses'] {
+    return this.#delegate?.presses
+  }
+
   get readBack(): Notifier['readBack'] {
     return this.#delegate?.readBack?.bind(this.#delegate)
   }

@@ -39,6 +39,9 @@ export type AlertPolicy = {
   readonly pageUrl?: string
 }
 
+/** What the buttons of a channel's messages may do. `repair` includes `acknowledge`. */
+export type ButtonMode = 'acknowledge' | 'repair'
+
 export type ChannelPolicy = {
   readonly name: string
   readonly type: string
@@ -51,6 +54,7 @@ export type ChannelPolicy = {
   readonly forwardsToWatchdog: boolean
   /** How to let a ring through "Do Not Disturb". Undefined if the channel must not get a test ring. */
   readonly ringAdvice?: string
+  readonly buttons?: ButtonMode
   readonly rate: RateLimit
 }
 
