@@ -226,5 +226,6 @@ export function composeTestMessage(
 
 /** Makes a test message as loud as a critical alert. It remains a test, which Pushover does not repeat. */
 export function toTestRing(testMessage: Message): Message {
-  return { ...testMessage, status: 'firing', severity: 'critical', title: 'Test ring: no action is needed' }
+  const title = 'Test ring: no action is needed'
+  return { ...testMessage, status: 'firing', severity: 'critical', isNewRing: true, title }
 }
