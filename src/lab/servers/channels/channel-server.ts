@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import type { Readable } from 'node:stream'
 import { LabError } from '../lab-error.ts'
 
 /**
@@ -28,15 +29,18 @@ export type ChannelReply = {
   readonly status: number
   readonly headers?: Readonly<Record<string, string>>
   readonly body: string
+  /** If set, the response stays open after `body`, and continues with this stream. */
+  readonly stream?: Readable
 }
 
 /**
  * Emulates the API of one notification service. `reply` builds its normal response, and `rateLimitReply` builds its
- * response to a rate-limited request.
+ * response to a rate-limited request. A reply that is a promise is held until it settles, as a long poll is. `closed`
+ * aborts when the request is over, also if the client has left or the server stops.
  */
 export interface ChannelEmulator {
   readonly name: string
-  reply(request: ChannelRequest): ChannelReply
+  reply(request: ChannelRequest, closed?: AbortSignal): ChannelReply | Promise<ChannelReply>
   rateLimitReply(request: ChannelRequest): ChannelReply
 }
 
@@ -101,8 +105,10 @@ export class ChannelServer {
     const mode = this.#nextMode()
     if (mode === 'reset') incoming.socket.resetAndDestroy()
     else if (mode !== 'hang') {
-      const reply = this.#buildReply(request, mode)
-      const respond = () => outgoing.writeHead(reply.status, reply.headers).end(reply.body)
+      const closed = new AbortController()
+      outgoing.once('close', () => closed.abort())
+      const reply = this.#buildReply(request, mode, closed.signal)
+      const respond = () => void writeReply(outgoing, reply)
       if (mode === 'lost') incoming.socket.resetAndDestroy()
       else if (mode === 'slow') this.#respondSlowly(respond)
       else respond()
@@ -117,12 +123,12 @@ export class ChannelServer {
     return this.mode
   }
 
-  #buildReply(request: ChannelRequest, mode: ChannelMode): ChannelReply {
+  #buildReply(request: ChannelRequest, mode: ChannelMode, closed: AbortSignal): ChannelReply | Promise<ChannelReply> {
     if (mode === 'ratelimit') return this.#emulator.rateLimitReply(request)
     if (mode === 'error') return { status: 500, body: 'Internal Server Error' }
     if (mode === 'not-found') return { status: 404, body: '{"message":"Not Found"}' }
     if (mode === 'garbage') return { status: 200, body: '<html>It works!</html>' }
-    return this.#emulator.reply(request)
+    return this.#emulator.reply(request, closed)
   }
 
   #respondSlowly(respond: () => void): void {
@@ -131,6 +137,16 @@ export class ChannelServer {
       respond()
     }, this.responseDelayMs)
     this.#delayedResponseTimers.add(timer)
+  }
+}
+
+async function writeReply(outgoing: ServerResponse, reply: ChannelReply | Promise<ChannelReply>): Promise<void> {
+  const { status, headers, body, stream } = await reply
+  outgoing.writeHead(status, headers)
+  if (stream === undefined) outgoing.end(body)
+  else {
+    outgoing.write(body)
+    stream.pipe(outgoing)
   }
 }
 
