@@ -36,8 +36,8 @@ export function resolveAlerting({
 }
 
 function toChannelConfiguration(parsed: unknown): ChannelConfiguration {
-  const { name, type, local, rate, ...settings } = parsed as ParsedChannel
-  return { name, type, local, rate, settings }
+  const { name, type, local, rate, buttons, ...settings } = parsed as ParsedChannel
+  return { name, type, local, rate, ...(buttons && { buttons }), settings }
 }
 
 function toHeartbeatConfiguration(parsed: unknown) {

@@ -4,7 +4,7 @@ import type { Secret } from '../../config/secret.ts'
 import type { ChannelPolicy, RateLimit } from '../../core/alerts/policy.ts'
 import type { ChannelDriver, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { lookUpDriver, REGISTRIES } from '../registry.ts'
-import { findUrlDriver, UrlNotifier } from './url-notifier.ts'
+import { findUrlDriver, parseChannelUrl, UrlNotifier } from './url-notifier.ts'
 
 export type Channels = { readonly notifiers: readonly Notifier[]; readonly policies: readonly ChannelPolicy[] }
 
@@ -44,6 +44,22 @@ async function createUrlChannel(channel: ChannelConfiguration, url: Secret): Pro
   return { notifier: await UrlNotifier.create(channel.name, url), policy: buildChannelPolicy(channel, defaults) }
 }
 
+/** Returns a channel's driver and its settings. That fails only for a URL that is missing or invalid. */
+export function resolveChannel({ type, settings }: ChannelConfiguration): ReturnType<typeof parseChannelUrl> {
+  if (type === URL_CHANNEL_TYPE) return parseChannelUrl((settings as { url: Secret }).url)
+  return { ok: true, driver: lookUpDriver(REGISTRIES.channels, type), settings }
+}
+
+/** Says why a channel cannot have the buttons that it asks for. It then goes on ringing without them. */
+export function findButtonProblem(channel: ChannelConfiguration): string | undefined {
+  if (channel.buttons === undefined) return undefined
+  const resolved = resolveChannel(channel)
+  if (!resolved.ok) return undefined
+  const { driver, settings } = resolved
+  if (driver.findButtonProblem === undefined) return 'only ntfy and Telegram have buttons'
+  return driver.findButtonProblem(settings, channel.buttons)
+}
+
 type DriverDefaults = Pick<ChannelDriver, 'type' | 'rate' | 'local' | 'forwardsToWatchdog' | 'ringAdvice'>
 
 function buildChannelPolicy(channel: ChannelConfiguration, defaults: DriverDefaults): ChannelPolicy {
@@ -53,6 +69,7 @@ function buildChannelPolicy(channel: ChannelConfiguration, defaults: DriverDefau
     local: channel.local ?? defaults.local ?? false,
     forwardsToWatchdog: defaults.forwardsToWatchdog ?? false,
     ringAdvice: defaults.ringAdvice,
+    buttons: findButtonProblem(channel) === undefined ? channel.buttons : undefined,
     rate: channel.rate ?? defaults.rate,
   }
 }
@@ -86,6 +103,10 @@ class ScaledRetryNotifier implements Notifier {
 
   get servers(): Notifier['servers'] {
     return this.#notifier.servers
+  }
+
+  get presses(): Notifier['presses'] {
+    return this.#notifier.presses
   }
 
   get readBack(): Notifier['readBack'] {

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import type { ButtonMode } from '../../core/alerts/policy.ts'
 import { HOUR_MS } from '../../core/time.ts'
 import type { Registries } from '../registry.ts'
 import { duration, entryName, secret } from '../values.ts'
@@ -27,26 +28,38 @@ const commonKeys = () => ({
     .describe('The notification service’s rate limit. Default: the service’s documented limit.'),
 })
 
+const buttonsKey = () =>
+  z
+    .enum(['acknowledge', 'repair'])
+    .optional()
+    .describe(
+      'The buttons under a ring on ntfy or Telegram. `acknowledge` can end its reminders or cancel a restart. `repair` can also start, resume, restart or reset the guest that has failed. Default: none.',
+    )
+
 /**
  * A parsed notification channel. If `type` is `url`, the URL determines which notification service is used. The URL is
  * a secret, so it is not read during parsing.
  */
-export type ParsedChannel = Readonly<z.output<z.ZodObject<ReturnType<typeof commonKeys>>> & { type: string }>
+export type ParsedChannel = Readonly<
+  z.output<z.ZodObject<ReturnType<typeof commonKeys>>> & { type: string; buttons?: ButtonMode }
+>
 
 /** Returns the schema of a channel, which combines the common keys with those of each type. */
 export function channelSchema(channels: Registries['channels']) {
   const variants = Object.values(channels).map((declaration) => {
-    for (const key of ['name', 'type', 'local', 'rate']) {
+    for (const key of ['name', 'type', 'local', 'rate', 'buttons']) {
       if (key in declaration.schema.shape) throw new TypeError(`channel ${declaration.type} declares the key ${key}`)
     }
     const type = z.literal(declaration.type).describe('The notification service or protocol to use.')
-    return declaration.schema.safeExtend({ ...commonKeys(), type })
+    const buttons = declaration.findButtonProblem && { buttons: buttonsKey() }
+    return declaration.schema.safeExtend({ ...commonKeys(), type, ...buttons })
   })
   const urlChannelSchema = z.strictObject({
     ...commonKeys(),
     type: z
       .literal(URL_CHANNEL_TYPE)
       .describe('Configures the channel from a URL, whose scheme selects the notification service.'),
+    buttons: buttonsKey(),
     url: secret('token').describe(
       'All of the channel’s settings as a single URL, such as `discord://TOKEN@ID`, `ntfy://HOST/TOPIC`, `telegram://TOKEN@telegram?chats=ID`, `gotify://HOST/TOKEN`, `pushover://shoutrrr:TOKEN@USER`, `slack://hook:A-B-C@webhook`, `smtp://USER:PASSWORD@HOST/?from=A&to=B`. The URL contains credentials, so it is treated as a secret.',
     ),
