@@ -4,12 +4,12 @@ import { expect, onTestFinished, test } from 'vitest'
 import { REGISTRIES } from '../../src/app/registry.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
+import { NtfyEmulator } from '../../src/lab/servers/channels/ntfy.ts'
 import { InProcess } from '../e2e/site/in-process.ts'
 import { run } from '../faces/command-line.ts'
 import { MailServer } from '../peers/smtp.ts'
 import { selfSigned } from '../sockets/certificate.ts'
 import { closedPort } from '../sockets/listeners.ts'
-import { NtfyEmulator } from '../support/emulators/channels/ntfy.ts'
 import { CANCEL, ENTER, type Exchange, SetupSite } from './site.ts'
 
 const ARRIVED: Exchange = ['Did it arrive', true]

@@ -30,6 +30,8 @@ export type HttpCall = {
    * stops retransmitting the request.
    */
   readonly canSend?: () => boolean
+  /** Called with each chunk of the response body as it arrives. Use it to follow a response that does not end. */
+  readonly onData?: (chunk: Buffer) => void
 }
 
 /**
@@ -75,12 +77,12 @@ export async function httpCall(call: HttpCall): Promise<HttpResponse | HttpFailu
   }
   const loaded = call.tls === undefined || url.protocol === 'http:' ? undefined : loadPin(call.tls)
   if (loaded?.ok === false) return httpFailure('tls', loaded.sentence, false)
-  const { body, timeoutMs, signal, canSend, maxResponseBytes: maxBytes = MAX_RESPONSE_BYTES } = call
+  const { body, timeoutMs, signal, canSend, onData, maxResponseBytes: maxBytes = MAX_RESPONSE_BYTES } = call
   const pin = loaded?.pin
   let tcpSocket: Socket | undefined
   const open = () => createRequest(call, url, pin, (socket) => (tcpSocket = socket))
   const onAbandon = () => tcpSocket?.readyState === 'open' && tcpSocket.resetAndDestroy()
-  const result = await exchange(open, { body, timeoutMs, signal, canSend, maxBytes, pin, onAbandon })
+  const result = await exchange(open, { body, timeoutMs, signal, canSend, onData, maxBytes, pin, onAbandon })
   if (!result.ok) return toHttpFailure(result, timeoutMs, maxBytes)
   const { statusCode = 0, headers } = result.incoming
   return {

@@ -14,6 +14,8 @@ export type ExchangeOptions = BodyOptions & {
   readonly canSend?: () => boolean
   /** Called before the connection is closed, if the exchange failed after the request was sent. */
   readonly onAbandon?: () => void
+  /** Called with each chunk of the response body as it arrives, before any decompression. */
+  readonly onData?: (chunk: Buffer) => void
 }
 
 export type ExchangeResponse = ResponseBody & {
@@ -76,6 +78,7 @@ export function exchange(
   const receive = (incoming: IncomingMessage) => {
     incoming.on('data', (chunk: Buffer) => {
       wireBytes += chunk.length
+      options.onData?.(chunk)
     })
     readBody(incoming, options, {
       onTooLarge: () => fail('too-large'),

@@ -1,25 +1,41 @@
 import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
+import type { ButtonMode } from '../../../core/alerts/policy.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
 import type { InferSettings } from '../../../ports/settings.ts'
 import { serverUrlSchema, tryDecode } from '../addresses.ts'
 import { QUIET_HOURS_ADVICE } from '../ring-advice.ts'
 import { parseUrlOptions, type UrlOptions } from '../short-url.ts'
+import { isGeneratedTopic, tryRevealTopic } from './topics.ts'
+
+export { generateTopic, isGeneratedTopic } from './topics.ts'
 
 export const TOPIC_PATTERN = /^[-_A-Za-z0-9]{1,64}$/
+
+const topicSchema = () =>
+  z.union([
+    z.string().regex(TOPIC_PATTERN, 'a topic must be 1 to 64 letters, digits, dashes or underscores'),
+    secret('token'),
+  ])
 
 export const schema = z
   .strictObject({
     server: serverUrlSchema().prefault('https://ntfy.sh').describe('The ntfy server.'),
-    topic: z
-      .union([
-        z.string().regex(TOPIC_PATTERN, 'a topic must be 1 to 64 letters, digits, dashes or underscores'),
-        secret('token'),
-      ])
+    topic: topicSchema().describe(
+      'The ntfy topic to publish to. On a public server, anyone who knows the topic can read the messages, so specify it as a secret.',
+    ),
+    answerTopic: topicSchema()
+      .optional()
       .describe(
-        'The ntfy topic to publish to. On a public server, anyone who knows the topic can read the messages, so specify it as a secret.',
+        'A second, random topic, to which `buttons` post their presses. On a server that requires a login, run `ntfy access everyone TOPIC write-only` for it, and let the channel’s user read it.',
+      ),
+    clear: z
+      .boolean()
+      .optional()
+      .describe(
+        'Whether to remove a notification from the phone once it is resolved or acknowledged. It is off by default, because an iPhone can show an empty notification with a sound instead.',
       ),
     token: secret('token').optional().describe('An access token, if the server requires one.'),
     username: z.string().min(1).optional().describe('A user name to use with `password` instead of a token.'),
@@ -52,6 +68,8 @@ const URL_PARAMETER_ALIASES = {
   cache: 'cache',
   firebase: 'firebase',
   email: 'email',
+  answertopic: 'answertopic',
+  clear: 'clear',
 }
 /**
  * The ntfy options that are accepted in a short URL but have no effect. `delay` is deliberately not listed. A URL that
@@ -76,7 +94,8 @@ export const ntfyDriver = {
   // ntfy allows each client a burst of 60 requests, then one every 5 s. Ten requests are reserved for verifying
   // delivery.
   rate: { burst: 50, refillMs: 5000 },
-  ringAdvice: `On Android, open the notification settings of ntfy, and let its high and max priorities override "Do Not Disturb". On an iPhone, allow ntfy under Settings, Focus. ${QUIET_HOURS_ADVICE}`,
+  ringAdvice: `On Android, open the notification settings of ntfy, and let its high and max priorities override "Do Not Disturb". On an iPhone, turn on critical alerts in ntfy 1.8 or later, because nothing else passes the mute switch. A server of your own needs \`upstream-base-url\` to reach an iPhone in time. If the app has no critical alerts, leave the sound on, and allow ntfy in each Focus under Settings. ${QUIET_HOURS_ADVICE}`,
+  findButtonProblem,
   schemes: ['ntfy'],
   fromUrl,
   listServers: ({ server }) => [server],
@@ -85,6 +104,18 @@ export const ntfyDriver = {
     return new NtfyNotifier(name, settings)
   },
 } satisfies ChannelDriver<NtfySettings>
+
+function findButtonProblem(settings: NtfySettings, mode: ButtonMode): string | undefined {
+  if (settings.answerTopic === undefined) {
+    return 'buttons need a second, random topic; set answerTopic (answertopic in a URL), or run "setup notifications"'
+  }
+  const topic = tryRevealTopic(settings.topic)
+  if (topic === undefined) return undefined
+  if (topic === tryRevealTopic(settings.answerTopic)) return 'answerTopic must differ from topic; choose a random name'
+  const hasLogin = settings.token !== undefined || settings.username !== undefined
+  if (mode !== 'repair' || hasLogin || isGeneratedTopic(topic)) return undefined
+  return 'whoever can read the topic can press, so "buttons: repair" needs a protected topic with a login, or one that "setup notifications" has generated'
+}
 
 function fromUrl(url: URL): ShortUrlParseResult<NtfySettings> {
   const invalid = (reason: string) => ({ ok: false, sentence: `${reason}; expected ${URL_FORMAT}` }) as const
@@ -95,7 +126,7 @@ function fromUrl(url: URL): ShortUrlParseResult<NtfySettings> {
   if (topic === undefined || !TOPIC_PATTERN.test(topic)) return invalid('exactly one topic must follow the host')
   if (options === undefined) {
     return invalid(
-      'the only supported query parameters are scheme, token, disabletls, disabletlsverification, cache, firebase and email',
+      'the only supported query parameters are scheme, token, disabletls, disabletlsverification, cache, firebase, email, answertopic and clear',
     )
   }
   const [disablesTls, skipsVerification] = [
@@ -112,11 +143,16 @@ function fromUrl(url: URL): ShortUrlParseResult<NtfySettings> {
   // As in other ntfy clients, a password without a user name is treated as an access token.
   const bearer = options.get('token') ?? (username === '' && password !== '' ? password : undefined)
   if (bearer !== undefined && username !== '') return invalid('use either a token or a user and password, not both')
+  const [answerTopic, clear] = [options.get('answertopic'), options.getBoolean('clear', false)]
+  if (answerTopic !== undefined && !TOPIC_PATTERN.test(answerTopic)) return invalid('answertopic is not a valid topic')
+  if (clear === undefined) return invalid('clear must be yes or no')
   return {
     ok: true,
     settings: {
       server: `${scheme}://${url.host}`,
       topic: new InMemorySecret(topic),
+      ...(answerTopic === undefined ? {} : { answerTopic: new InMemorySecret(answerTopic) }),
+      ...(clear ? { clear } : {}),
       ...(bearer === undefined ? {} : { token: new InMemorySecret(bearer) }),
       ...(username === '' ? {} : { username, password: new InMemorySecret(password) }),
       ...(skipsVerification ? { tls: { verify: false } } : {}),

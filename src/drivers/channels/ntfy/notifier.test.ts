@@ -7,9 +7,9 @@ import { selfSigned } from '../../../../test/sockets/certificate.ts'
 import { expectFailure, FAULTS, neverAborted } from '../../../../test/support/drivers/channels/faults.ts'
 import { hostileMessage, missingAlertIndexes } from '../../../../test/support/drivers/channels/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../../../../test/support/drivers/channels/sample-message.ts'
-import { NtfyEmulator, type NtfyOptions } from '../../../../test/support/emulators/channels/ntfy.ts'
 import { InMemorySecret, Secret } from '../../../config/secret.ts'
 import { ChannelServer } from '../../../lab/servers/channels/channel-server.ts'
+import { NtfyEmulator, type NtfyOptions } from '../../../lab/servers/channels/ntfy.ts'
 import type { SendRequest } from '../../../ports/notifier.ts'
 import type { NtfySettings } from './driver.ts'
 import { ntfyDriver } from './driver.ts'
@@ -51,7 +51,7 @@ describe('outdated notifications', () => {
   const over = sampleMessage({ key: 'n43-mail', status: 'resolved' })
 
   it('an outdated notification is cleared after its resolution is sent, or silently on an update', async () => {
-    const { manners, send } = await lab()
+    const { manners, send } = await lab({}, { clear: true })
     for (const isSilentEdit of [false, true]) {
       const sent = await send(plainOrNot(sampleMessage({ key: `n-${isSilentEdit}` })))
       const edit = sent.ok ? (sent.ref ?? '') : ''
@@ -62,7 +62,7 @@ describe('outdated notifications', () => {
   })
 
   it('every part of a split message is cleared', async () => {
-    const { manners, notifier, send } = await lab()
+    const { manners, notifier, send } = await lab({}, { clear: true })
     const sent = await send(plainOrNot(many))
     const edit = sent.ok ? (sent.ref ?? '') : ''
     expect(manners.visibleMessages.length).toBeGreaterThan(1)
@@ -72,7 +72,7 @@ describe('outdated notifications', () => {
   })
 
   it('notifications are not cleared during a storm, when messages need the rate limit', async () => {
-    const { server, send } = await lab()
+    const { server, send } = await lab({}, { clear: true })
     const sent = await send(plainOrNot())
     const edit = sent.ok ? (sent.ref ?? '') : ''
     for (let time = 0; time < 30; time += 1) await send({ ...plainOrNot(over), edit, isSilentEdit: true })
@@ -80,7 +80,7 @@ describe('outdated notifications', () => {
   })
 
   it('no reference is kept if the server cannot clear notifications', async () => {
-    const { manners, send } = await lab()
+    const { manners, send } = await lab({}, { clear: true })
     const { reply } = manners
     manners.reply = (request) => {
       const { sequence_id: _, ...old } = JSON.parse(reply.call(manners, request).body)

@@ -1,23 +1,26 @@
 import { createHash } from 'node:crypto'
-import { MissingSecretError } from '../../../config/secret.ts'
 import { createFullBucket, msUntilNextToken, takeToken } from '../../../core/alerts/delivery/rate-limit.ts'
 import { parseJsonObject } from '../../../core/json.ts'
-import { type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
+import type { HttpResponse } from '../../../io/http-client/call.ts'
+import type { Button, PressReader } from '../../../ports/buttons.ts'
 import type { Message, Notifier, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import { oneLine, truncate } from '../format.ts'
 import { safeWebUrl } from '../links.ts'
 import { type PostResult, readProgress } from '../message-parts.ts'
-import {
-  catchMissingSecret,
-  failureFromStatus,
-  noResponseFailure,
-  preventRepeatedPlainTextRetry,
-  redactedExcerpt,
-  sendFailure,
-} from '../outcome.ts'
+import { catchMissingSecret, noResponseFailure, preventRepeatedPlainTextRetry, sendFailure } from '../outcome.ts'
 import { sendText } from '../send-text.ts'
 import type { TextLimits, TextPart } from '../text-parts.ts'
 import type { NtfySettings } from './driver.ts'
+import { NtfyPressReader } from './presses.ts'
+import {
+  callServer,
+  readCredentials,
+  SILENT_PRIORITY,
+  type TopicCredentials,
+  toStatusFailure,
+  withCredentials,
+} from './requests.ts'
+import { tryRevealTopic } from './topics.ts'
 
 /** How long ntfy makes a client wait for the next request once its burst allowance is used up. */
 const RATE_LIMIT_REFILL_MS = 5_000
@@ -31,12 +34,6 @@ const QUOTA_WAIT_MS = 15 * 60_000
  */
 const CLEAR_REQUEST_RATE_LIMIT = { burst: 8, refillMs: 60_000 }
 
-type TopicCredentials = {
-  readonly topic: string
-  readonly headers: Readonly<Record<string, string>>
-  readonly secrets: readonly string[]
-}
-
 /**
  * Publishes to an ntfy topic. See docs.ntfy.sh (publishing as JSON, subscribing by API) and server/errors.go. Since
  * ntfy 2.16, an outdated notification can be cleared from phones (`/TOPIC/SEQUENCE/clear` in server/server.go).
@@ -46,19 +43,22 @@ type TopicCredentials = {
 export class NtfyNotifier implements Notifier {
   readonly name: string
   readonly type = 'ntfy'
-  readonly edits = 'end'
+  readonly edits: false | 'end'
+  readonly presses: PressReader | undefined
   readonly #settings: NtfySettings
   #clearTokenBucket = createFullBucket(CLEAR_REQUEST_RATE_LIMIT, performance.now())
 
   constructor(name: string, settings: NtfySettings) {
     this.name = name
+    this.edits = settings.clear === true ? 'end' : false
+    this.presses = settings.answerTopic === undefined ? undefined : new NtfyPressReader(settings, settings.answerTopic)
     this.#settings = settings
   }
 
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return catchMissingSecret(async () => {
-      const credentials = this.#credentials()
-      const { isPlainText, edit, isSilentEdit } = request
+      const credentials = readCredentials(this.#settings)
+      const { isPlainText, edit, isSilentEdit, buttons = [] } = request
       if (edit !== undefined && isSilentEdit === true) {
         await this.#clearNotification(edit, credentials, signal)
         return { ok: true }
@@ -67,15 +67,25 @@ export class NtfyNotifier implements Notifier {
       const limits = isPlainText ? PLAIN_LIMITS : LIMITS
       const sendOptions = { timeLimitMs: this.#settings.timeout, signal }
       const ids = [...readProgress(request.progress).ids]
+      // If the answer topic cannot be read, the ring goes out without its buttons.
+      const answerTopic = tryRevealTopic(this.#settings.answerTopic)
+      const buttonActions =
+        answerTopic === undefined ? [] : toHttpActions(buttons, `${this.#settings.server}/${answerTopic}`)
+      const secrets = [...credentials.secrets, ...buttons.map(({ key }) => key)].concat(answerTopic ?? [])
       const outcome = await sendText({ ...request, message }, limits, sendOptions, async (part) => {
-        const publishOptions = { topic: credentials.topic, extraFields: this.#settings.extraFields, isPlainText }
+        const publishOptions = {
+          topic: credentials.topic,
+          extraFields: this.#settings.extraFields,
+          isPlainText,
+          buttonActions,
+        }
         const response = await this.#call(
           '/',
           credentials,
           signal,
           JSON.stringify(buildPublishBody(message, part, publishOptions)),
         )
-        const result = response.ok ? toPostResult(response, credentials, isPlainText) : noResponseFailure(response)
+        const result = response.ok ? toPostResult(response, secrets, isPlainText) : noResponseFailure(response)
         if (result.ok) ids.push(result.id)
         return result
       })
@@ -94,6 +104,7 @@ export class NtfyNotifier implements Notifier {
    * harmless and removing it must not delay new messages.
    */
   async #clearNotification(ref: string, credentials: TopicCredentials, signal: AbortSignal): Promise<void> {
+    if (this.edits === false) return
     const sequences = listSequenceIds(ref)
     const nowMs = performance.now()
     if (sequences.length === 0 || msUntilNextToken(this.#clearTokenBucket, CLEAR_REQUEST_RATE_LIMIT, nowMs) > 0) return
@@ -104,16 +115,7 @@ export class NtfyNotifier implements Notifier {
   }
 
   #call(path: string, { headers }: TopicCredentials, signal: AbortSignal, body?: string, method?: 'PUT') {
-    const { server, timeout, tls } = this.#settings
-    return httpCall({
-      url: `${server}${path}`,
-      headers: { ...(body ? { 'content-type': 'application/json' } : {}), ...headers },
-      timeoutMs: timeout,
-      signal,
-      method,
-      body,
-      tls,
-    })
+    return callServer(this.#settings, path, { headers, signal, method, body })
   }
 
   /**
@@ -123,47 +125,27 @@ export class NtfyNotifier implements Notifier {
   async readBack(ref: string, signal: AbortSignal): Promise<ReadBackResult> {
     const [, id, time] = /^([A-Za-z0-9]+) (\d+)(?: [A-Za-z0-9]+)*$/.exec(ref) ?? []
     if (id === undefined || time === undefined) return { ok: false, sentence: 'the message has no usable ID' }
-    try {
-      const credentials = this.#credentials()
+    return withCredentials(this.#settings, async (credentials): Promise<ReadBackResult> => {
       const { topic, secrets } = credentials
       // Pass a timestamp as `since`. With the message ID, ntfy would return only later messages and omit this message.
       const response = await this.#call(`/${topic}/json?poll=1&since=${time}&id=${id}`, credentials, signal)
       if (!response.ok) return { ok: false, sentence: response.sentence }
-      if (response.status !== 200)
-        return { ok: false, sentence: failureFromStatus(response, extractErrorText(response, secrets)).sentence }
+      if (response.status !== 200) return { ok: false, sentence: toStatusFailure(response, secrets).sentence }
       const ids = response.text.split('\n').flatMap((line) => (line.trim() === '' ? [] : [parseJsonObject(line)?.id]))
       if (ids.includes(undefined)) return { ok: false, sentence: 'the response is not a list of messages' }
       return { ok: true, found: ids.includes(id) }
-    } catch (error) {
-      if (error instanceof MissingSecretError) return { ok: false, sentence: error.message }
-      throw error
-    }
+    })
   }
 
   close(): Promise<void> {
     return Promise.resolve()
-  }
-
-  #credentials(): TopicCredentials {
-    const { topic, token, username, password } = this.#settings
-    const topicName = typeof topic === 'string' ? topic : topic.reveal()
-    const secrets = typeof topic === 'string' ? [] : [topicName]
-    if (token !== undefined) {
-      const bearer = token.reveal()
-      return { topic: topicName, headers: { authorization: `Bearer ${bearer}` }, secrets: [...secrets, bearer] }
-    }
-    if (username === undefined || password === undefined) return { topic: topicName, headers: {}, secrets }
-    const pair = `${username}:${password.reveal()}`
-    const basic = Buffer.from(pair).toString('base64')
-    const headers = { authorization: `Basic ${basic}` }
-    return { topic: topicName, headers, secrets: [...secrets, pair, basic, password.reveal()] }
   }
 }
 
 /** A `ref` is the ID and the time of a message's last part, followed by the sequence ID of each part. */
 const listSequenceIds = (ref: string) => ref.split(' ').slice(2)
 
-function toPostResult(response: HttpResponse, { secrets }: TopicCredentials, plain: boolean): PostResult {
+function toPostResult(response: HttpResponse, secrets: readonly string[], plain: boolean): PostResult {
   const { id, time, code, sequence_id: sequence } = parseJsonObject(response.text) ?? {}
   if (response.status === 200) {
     if (typeof id === 'string' && /^[A-Za-z0-9]{1,64}$/.test(id)) {
@@ -180,17 +162,13 @@ function toPostResult(response: HttpResponse, { secrets }: TopicCredentials, pla
       },
     )
   }
-  const failure = preventRepeatedPlainTextRetry(failureFromStatus(response, extractErrorText(response, secrets)), plain)
+  const failure = preventRepeatedPlainTextRetry(toStatusFailure(response, secrets), plain)
   if (response.status !== 429 || failure.retryAfterMs !== undefined) return failure
   return { ...failure, retryAfterMs: code === QUOTA_EXCEEDED_CODE ? QUOTA_WAIT_MS : RATE_LIMIT_REFILL_MS }
 }
 
-function extractErrorText({ text }: HttpResponse, secrets: readonly string[]): string {
-  const { error } = parseJsonObject(text) ?? {}
-  return typeof error === 'string' ? redactedExcerpt(error, secrets) : ''
-}
-
 const MAX_ACTIONS = 3
+const MAX_LABEL_LENGTH = 40
 
 /**
  * The size limits for a message. According to ntfy's documentation, a message over 4096 bytes becomes an attachment,
@@ -206,6 +184,13 @@ const LIMITS: TextLimits = {
 /** The fallback limits for a server that has a lower `message-size-limit` or has rejected the full message. */
 const PLAIN_LIMITS: TextLimits = { ...LIMITS, maxText: 1000 }
 
+type PublishOptions = {
+  readonly topic: string
+  readonly extraFields?: NtfySettings['extraFields']
+  readonly isPlainText: boolean
+  readonly buttonActions: readonly object[]
+}
+
 /**
  * Builds the JSON body that is posted to the server's root. ntfy renders Markdown only on request, so text is not
  * escaped.
@@ -213,17 +198,13 @@ const PLAIN_LIMITS: TextLimits = { ...LIMITS, maxText: 1000 }
 function buildPublishBody(
   message: Message,
   part: TextPart,
-  {
-    topic,
-    extraFields,
-    isPlainText,
-  }: { readonly topic: string; readonly extraFields?: NtfySettings['extraFields']; readonly isPlainText: boolean },
+  { topic, extraFields, isPlainText, buttonActions }: PublishOptions,
 ): object {
   const { title, text } = part
   const baseFields = { ...extraFields, topic, title, message: text, priority: toPriority(message, part) }
   if (isPlainText) return baseFields
   const click = findClickUrl(part)
-  const actions = runbookActions(part)
+  const actions = [...(part.startIndex === 0 ? buttonActions : []), ...runbookActions(part)].slice(0, MAX_ACTIONS)
   return {
     ...baseFields,
     tags: [message.status, `severity-${message.severity}`, ...(message.kind === 'alerts' ? [] : [message.kind])],
@@ -236,8 +217,10 @@ function buildPublishBody(
 /**
  * Returns the ntfy priority, from 1 to 5. If a message is split into several posts, only the first one plays a sound.
  */
-function toPriority({ status, severity, isSilent }: Message, { startIndex }: TextPart): number {
-  if (startIndex > 0 || isSilent === true) return 2
+function toPriority({ status, severity, isSilent, isNewRing }: Message, { startIndex }: TextPart): number {
+  if (startIndex > 0 || isSilent === true) return SILENT_PRIORITY
+  // Only priority 5 can be a critical alert on an iPhone.
+  if (isNewRing === true) return 5
   const priority = { info: 2, warning: 3, critical: 4, emergency: 5 }[severity]
   return status === 'resolved' ? Math.min(priority, 3) : priority
 }
@@ -266,15 +249,26 @@ function findClickUrl({ alerts }: TextPart): string | undefined {
   return undefined
 }
 
+/** A button never carries the login, because every reader of the message would get all the rights of its user. */
+function toHttpActions(buttons: readonly Button[], url: string): object[] {
+  return buttons.map(({ label, key }) => ({
+    action: 'http',
+    label: truncate(oneLine(label), MAX_LABEL_LENGTH),
+    url,
+    method: 'POST',
+    body: key,
+  }))
+}
+
 function runbookActions({ alerts }: TextPart): object[] {
   const found = new Map<string, string>()
   for (const { runbookUrl, labels } of alerts) {
     const url = safeWebUrl(runbookUrl)
     if (url !== undefined && !found.has(url)) found.set(url, oneLine(labels.alertname ?? ''))
   }
-  return [...found].slice(0, MAX_ACTIONS).map(([url, name]) => ({
+  return [...found].map(([url, name]) => ({
     action: 'view',
-    label: found.size === 1 || name === '' ? 'Runbook' : truncate(`Runbook ${name}`, 40),
+    label: found.size === 1 || name === '' ? 'Runbook' : truncate(`Runbook ${name}`, MAX_LABEL_LENGTH),
     url,
   }))
 }

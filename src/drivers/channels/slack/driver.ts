@@ -23,7 +23,7 @@ export const schema = z.strictObject({
     .max(10)
     .default([])
     .describe(
-      'Who to mention when an alert fires, unless its message is silent: `user:ID`, `group:ID`, `channel`, `here`. By default no one is mentioned, even if an alert contains a mention.',
+      'Who to mention when an alert fires, unless its message is silent: `user:ID`, `group:ID`, `channel`, `here`. `here` notifies only those who are active in Slack, so it wakes no one. By default no one is mentioned, even if an alert contains a mention.',
     ),
   thread: z
     .string({ error: INVALID_THREAD_MESSAGE })
@@ -41,7 +41,7 @@ export const slackDriver = {
   schema,
   // Slack allows one message per second, with short bursts (https://docs.slack.dev/apis/web-api/rate-limits).
   rate: { burst: 3, refillMs: 1000 },
-  ringAdvice: `${adviseAllowingApp('Slack')} Slack has no silent posts, so the watchdog’s channel needs a \`mention\` that names you, such as \`user:ID\`. In Slack, let the channel notify you only of mentions, and include the night in your notification schedule.`,
+  ringAdvice: `${adviseAllowingApp('Slack')} Slack has no silent posts, so the watchdog’s channel needs a \`mention\` that names you, such as \`user:ID\`; \`here\` notifies only those who are active. In Slack, let the channel notify you only of mentions, and include the night in your notification schedule.`,
   schemes: ['slack'],
   fromUrl,
   listServers: ({ webhook }) => [webhook],

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { ChannelRequest } from '../../../../src/lab/servers/channels/channel-server.ts'
+import type { ChannelRequest } from './channel-server.ts'
 import { NtfyEmulator, type NtfyOptions } from './ntfy.ts'
 
 const post = (body: unknown, headers: ChannelRequest['headers'] = {}): ChannelRequest => ({

@@ -1,4 +1,11 @@
-export type NtfyAction = { readonly action: string; readonly label: string; readonly url?: string }
+export type NtfyAction = {
+  readonly action: string
+  readonly label: string
+  readonly url?: string
+  readonly method?: string
+  readonly headers?: Readonly<Record<string, string>>
+  readonly body?: string
+}
 
 type PublishRequest = {
   readonly topic: string
@@ -74,10 +81,11 @@ export function parsePublishRequest(
 
 function actionError(actions: readonly NtfyAction[]): string | undefined {
   if (actions.length > MAX_ACTIONS) return `only ${MAX_ACTIONS} actions allowed`
-  for (const { action, label, url } of actions) {
+  for (const { action, label, url, method = 'POST', body } of actions) {
     if (!['view', 'broadcast', 'http'].includes(action)) return `action '${action}' unknown`
     if (!isString(label) || label === '') return "parameter 'label' is required"
     if (action !== 'broadcast' && (!isString(url) || url === '')) return `parameter 'url' is required for '${action}'`
+    if (body && /^(?:GET|HEAD)$/i.test(method)) return `parameter 'body' cannot be set if method is ${method}`
   }
   return undefined
 }

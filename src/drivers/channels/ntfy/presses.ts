@@ -1,0 +1,156 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { createFullBucket, msUntilNextToken, takeToken } from '../../../core/alerts/delivery/rate-limit.ts'
+import { parseJsonObject } from '../../../core/json.ts'
+import type { Result } from '../../../core/result.ts'
+import type { HttpFailure, HttpResponse } from '../../../io/http-client/call.ts'
+import type { Press, PressReader, PressReadResult } from '../../../ports/buttons.ts'
+import { truncate } from '../format.ts'
+import type { NtfySettings } from './driver.ts'
+import { callServer, SILENT_PRIORITY, type TopicCredentials, toStatusFailure, withCredentials } from './requests.ts'
+import { isGeneratedTopic, type Topic } from './topics.ts'
+
+/** Reads share ntfy's allowance with the rings. They take at most a sixth of it, however often someone presses. */
+const READ_RATE_LIMIT = { burst: 6, refillMs: 30_000 }
+const READ_DURATION_MS = 50_000
+const WAIT_AFTER_REFUSAL_MS = 60_000
+/**
+ * Each read begins this far back by the server's clock, which covers every press that still counts. Continuing from a
+ * message's ID would return the whole cache if the server did not know that ID.
+ */
+const LOOK_BACK = '6m'
+/** This is more than one response can hold. */
+const MAX_SEEN_IDS = 5000
+const MAX_ANSWER_LENGTH = 1000
+const KEY_PATTERN = /^[0-9a-f]{32}$/
+
+type PostedKey = { readonly id: string; readonly key: string; readonly timeS: number }
+
+/** Reads the keys that buttons post to the answer topic. See "Subscribe as JSON stream" on docs.ntfy.sh. */
+export class NtfyPressReader implements PressReader {
+  readonly minIntervalMs = 1000
+  readonly #settings: NtfySettings
+  readonly #answerTopic: Topic
+  #seenIds = new Set<string>()
+  #bucket = createFullBucket(READ_RATE_LIMIT, performance.now())
+
+  constructor(settings: NtfySettings, answerTopic: Topic) {
+    this.#settings = settings
+    this.#answerTopic = answerTopic
+  }
+
+  read(signal: AbortSignal): Promise<PressReadResult> {
+    return withCredentials({ ...this.#settings, topic: this.#answerTopic }, async (credentials) => {
+      const waitMs = msUntilNextToken(this.#bucket, READ_RATE_LIMIT, performance.now())
+      await sleep(waitMs, undefined, { signal }).catch(() => {})
+      if (signal.aborted) return { ok: false, sentence: 'the request was cancelled' }
+      this.#bucket = takeToken(this.#bucket, READ_RATE_LIMIT, performance.now())
+      return this.#listen(credentials, READ_DURATION_MS - waitMs, signal)
+    })
+  }
+
+  checkPrivacy(signal: AbortSignal): Promise<Result> {
+    return withCredentials(this.#settings, async ({ topic, secrets }): Promise<Result> => {
+      if (isGeneratedTopic(topic)) return { ok: true }
+      // This request has no login, like that of a stranger.
+      const response = await callServer(this.#settings, `/${topic}/json?poll=1&since=none`, { signal })
+      if (response.ok && isAccessDenied(response)) return { ok: true }
+      if (response.ok && response.status === 200) {
+        const sentence =
+          'anyone who guesses the topic can read it and press its buttons; protect it on the server, or let "setup notifications" generate one'
+        return { ok: false, sentence }
+      }
+      const { sentence } = response.ok ? toStatusFailure(response, secrets) : response
+      return { ok: false, sentence: `could not check that the topic is protected: ${sentence}` }
+    })
+  }
+
+  /** Follows the stream until a new press arrives, the stream ends or the time is over. */
+  async #listen(credentials: TopicCredentials, timeoutMs: number, signal: AbortSignal): Promise<PressReadResult> {
+    const { topic, headers, secrets } = credentials
+    const startedMs = performance.now()
+    const stream = new KeyStream(this.#seenIds)
+    const pressed = new AbortController()
+    const response = await callServer(this.#settings, `/${topic}/json?since=${LOOK_BACK}`, {
+      headers,
+      timeoutMs,
+      signal: AbortSignal.any([signal, pressed.signal]),
+      onData(chunk) {
+        stream.append(chunk)
+        // The delay lets the lines that have arrived together be read together.
+        if (stream.openedS !== undefined && stream.newKeys.size > 0) setImmediate(() => pressed.abort())
+      },
+    })
+    const { openedS, newKeys } = stream
+    const isFlooded = !response.ok && response.code === 'malformed-answer' && newKeys.size === 0
+    if (openedS === undefined || isFlooded || signal.aborted) return toReadFailure(response, [...secrets, topic])
+    this.#seenIds = new Set([...this.#seenIds, ...newKeys.keys()].slice(-MAX_SEEN_IDS))
+    // The server rounds its times down to seconds.
+    const serverNowMs = (openedS + 1) * 1000 + Math.ceil(performance.now() - startedMs)
+    return { ok: true, presses: [...newKeys.values()].map((posted) => this.#toPress(posted, serverNowMs)) }
+  }
+
+  #toPress({ id, key, timeS }: PostedKey, serverNowMs: number): Press {
+    return {
+      id,
+      key,
+      ageMs: Math.max(0, serverNowMs - timeS * 1000),
+      confirmReceipt: () => Promise.resolve(),
+      answer: (text, signal) => this.#answer(text, signal),
+    }
+  }
+
+  #answer(text: string, signal: AbortSignal): Promise<Result> {
+    return withCredentials(this.#settings, async ({ topic, headers, secrets }): Promise<Result> => {
+      // An email would not be silent.
+      const { email: _, ...extraFields } = this.#settings.extraFields ?? {}
+      const message = truncate(text, MAX_ANSWER_LENGTH)
+      const body = JSON.stringify({ ...extraFields, topic, title: 'Watchdog', message, priority: SILENT_PRIORITY })
+      const response = await callServer(this.#settings, '/', { headers, body, signal })
+      if (response.ok && response.status === 200) return { ok: true }
+      return { ok: false, sentence: (response.ok ? toStatusFailure(response, secrets) : response).sentence }
+    })
+  }
+}
+
+/** Collects the new keys from a stream that has one event on each line. */
+class KeyStream {
+  /** The server's time when it opened the stream. */
+  openedS: number | undefined
+  /** The keys by the ID of their message. */
+  readonly newKeys = new Map<string, PostedKey>()
+  readonly #seenIds: ReadonlySet<string>
+  #partialLine = ''
+
+  constructor(seenIds: ReadonlySet<string>) {
+    this.#seenIds = seenIds
+  }
+
+  append(chunk: Buffer): void {
+    const lines = `${this.#partialLine}${chunk}`.split('\n')
+    this.#partialLine = lines.pop() ?? ''
+    for (const line of lines) this.#readEvent(line)
+  }
+
+  #readEvent(line: string): void {
+    const { event, id, time, message } = parseJsonObject(line) ?? {}
+    if (typeof id !== 'string' || typeof time !== 'number') return
+    if (event === 'open') this.openedS = time
+    const isKey = event === 'message' && typeof message === 'string' && KEY_PATTERN.test(message)
+    if (isKey && !this.#seenIds.has(id)) this.newKeys.set(id, { id, key: message, timeS: time })
+  }
+}
+
+const isAccessDenied = ({ status }: HttpResponse) => status === 401 || status === 403
+
+function toReadFailure(response: HttpResponse | HttpFailure, secrets: readonly string[]): PressReadResult {
+  if (!response.ok) {
+    const advice = response.code === 'timeout' ? '; if ntfy is behind a proxy, turn off its buffering' : ''
+    return { ok: false, sentence: `${response.sentence}${advice}` }
+  }
+  if (response.status === 200) {
+    return { ok: false, sentence: 'the response is not a stream of messages: check that this is an ntfy server' }
+  }
+  const { sentence, retryAfterMs = WAIT_AFTER_REFUSAL_MS } = toStatusFailure(response, secrets)
+  const advice = isAccessDenied(response) ? '; give the channel a login that may read its answerTopic' : ''
+  return { ok: false, sentence: `${sentence}${advice}`, retryAfterMs }
+}
