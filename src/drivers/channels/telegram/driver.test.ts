@@ -59,3 +59,24 @@ describe('a short URL', () => {
     expect(JSON.stringify(found)).not.toContain('hunter2')
   })
 })
+
+describe('the users who may press', () => {
+  it.each([
+    [{ chats: 42 }, undefined],
+    [{ chats: -100, users: 42 }, undefined],
+    [{ chats: [42, '-100:7'] }, expect.stringContaining('-100:7 is a group or channel: set `users`')],
+    [{ chats: '@my_alerts' }, expect.stringContaining('set `users`')],
+  ])('buttons need listed users only in a group or channel: %j', (settings, problem) => {
+    expect(telegramDriver.findButtonProblem(schema.parse({ token, ...settings }))).toEqual(problem)
+  })
+
+  it.each([[[]], ['@anna'], [-100], [[42, '007']]])('%j is rejected as a list of users', (users) => {
+    expect(schema.safeParse({ token, chats: -100, users }).error?.issues[0]?.message).toContain('numeric user ID')
+  })
+
+  it('a short URL lists its users with commas', () => {
+    const parse = (users: string) => telegramDriver.fromUrl(new URL(`telegram://1:a@telegram?chats=-1&users=${users}`))
+    expect(parse('42,43')).toMatchObject({ settings: { users: ['42', '43'] } })
+    expect(parse('anna')).toMatchObject({ sentence: expect.stringMatching(/^users: expected a numeric/) })
+  })
+})

@@ -5,6 +5,7 @@ import type { ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier
 import type { InferSettings } from '../../../ports/settings.ts'
 import { adviseAllowingApp } from '../ring-advice.ts'
 import { parseUrlOptions } from '../short-url.ts'
+import { findButtonProblem } from './access.ts'
 
 const INVALID_CHAT_MESSAGE =
   'expected a chat ID such as -1001234567890 or a channel name such as @my_alerts, followed by :THREAD for a topic'
@@ -14,6 +15,16 @@ const chatSchema = () =>
   z.union([z.int().transform(String), z.string().regex(CHAT_PATTERN, INVALID_CHAT_MESSAGE)], {
     error: INVALID_CHAT_MESSAGE,
   })
+
+const INVALID_USER_MESSAGE = 'expected a numeric user ID such as 123456789, or a list of them'
+
+const userSchema = () =>
+  z.union(
+    [z.int().min(1, INVALID_USER_MESSAGE).transform(String), z.string().regex(/^[1-9]\d{0,15}$/, INVALID_USER_MESSAGE)],
+    {
+      error: INVALID_USER_MESSAGE,
+    },
+  )
 
 /** The configuration of a `telegram` channel. */
 export const schema = z.strictObject({
@@ -25,6 +36,12 @@ export const schema = z.strictObject({
     .describe(
       'The chat or list of chats to send to. Each is the ID of a user, group or channel, or the `@name` of a public channel. Use `ID:THREAD` for a topic in a group.',
     ),
+  users: z
+    .union([userSchema().transform((user) => [user]), z.array(userSchema()).min(1, INVALID_USER_MESSAGE)], {
+      error: INVALID_USER_MESSAGE,
+    })
+    .optional()
+    .describe('The numeric IDs of the users who may press buttons in a group or channel. A private chat needs none.'),
   threadId: z.int().min(1).optional().describe('The default topic for chats that are listed without one.'),
   silent: z.boolean().default(false).describe('Send messages without a notification sound.'),
   apiUrl: z
@@ -48,6 +65,7 @@ export const telegramDriver = {
   // (https://core.telegram.org/bots/faq#my-bot-is-hitting-limits-how-do-i-avoid-this).
   rate: { burst: 5, refillMs: 3000 },
   ringAdvice: `${adviseAllowingApp('Telegram')} The chat must not be muted, and the watchdog’s channel must not be \`silent\`.`,
+  findButtonProblem,
   schemes: ['telegram'],
   fromUrl,
   listServers: ({ apiUrl }) => [apiUrl],
@@ -57,10 +75,13 @@ export const telegramDriver = {
   },
 } satisfies ChannelDriver<TelegramSettings>
 
-const URL_PARAMETER_ALIASES = { chats: 'chats', channels: 'chats', notification: 'notification' }
+const URL_PARAMETER_ALIASES = { chats: 'chats', channels: 'chats', users: 'users', notification: 'notification' }
 const IGNORED_URL_PARAMETERS = ['preview', 'parsemode', 'title']
 
-/** Parses shoutrrr's `telegram://TOKEN@telegram?chats=ID,ID:THREAD,@name`. `notification=no` turns off the sound. */
+/**
+ * Parses shoutrrr's `telegram://TOKEN@telegram?chats=ID,ID:THREAD,@name`. `notification=no` turns off the sound.
+ * `users=ID,ID` is our own addition.
+ */
 export function fromUrl(url: URL): ShortUrlParseResult<TelegramSettings> {
   const { username, password, hostname } = url
   if (hostname !== 'telegram' || !/^\d+$/.test(username) || !/^[\w-]+$/.test(password)) {
@@ -69,10 +90,14 @@ export function fromUrl(url: URL): ShortUrlParseResult<TelegramSettings> {
   const options = parseUrlOptions(url, URL_PARAMETER_ALIASES, IGNORED_URL_PARAMETERS)
   const chats = (options?.get('chats') ?? '').split(',').filter((chat) => chat !== '')
   if (options === undefined || url.search === '') {
-    return { ok: false, sentence: 'the only supported query parameters are chats and notification' }
+    return { ok: false, sentence: 'the only supported query parameters are chats, users and notification' }
   }
   const silent = options.getBoolean('notification', true) === false
-  const parsed = schema.omit({ token: true }).safeParse({ chats, silent })
-  if (!parsed.success) return { ok: false, sentence: `chats: ${parsed.error.issues[0]?.message}` }
+  const users = options.get('users')?.split(',')
+  const parsed = schema.omit({ token: true }).safeParse({ chats, silent, ...(users === undefined ? {} : { users }) })
+  if (!parsed.success) {
+    const [issue] = parsed.error.issues
+    return { ok: false, sentence: `${String(issue?.path[0])}: ${issue?.message}` }
+  }
   return { ok: true, settings: { ...parsed.data, token: new InMemorySecret(`${username}:${password}`) } }
 }

@@ -1,3 +1,4 @@
+import type { Button } from '../../../ports/buttons.ts'
 import type { Message, MessageAlert } from '../../../ports/notifier.ts'
 import { type EscapeFunction, escapeAndTruncate } from '../escape-and-truncate.ts'
 import { oneLine, severityLabel, titleContainsSummary, titleLine } from '../format.ts'
@@ -12,16 +13,25 @@ const MAX_TITLE_LENGTH = 300
 const MAX_DELAY_NOTE_LENGTH = 300
 const MAX_HEADLINE_LENGTH = 300
 
-export type Post = { readonly text: string; readonly parse_mode?: 'HTML'; readonly disable_notification?: true }
+export type Post = {
+  readonly text: string
+  readonly parse_mode?: 'HTML'
+  readonly disable_notification?: true
+  readonly reply_markup?: Keyboard
+}
+
+type Keyboard = { readonly inline_keyboard: { readonly text: string; readonly callback_data: string }[][] }
 
 /**
  * Splits the alerts into posts, starting at `startIndex`. In a message with many alerts, each alert is shortened, but
- * none is omitted. A retry can resume at the first unsent alert, and the remaining posts will be the same.
+ * none is omitted. A retry can resume at the first unsent alert, and the remaining posts will be the same. The
+ * buttons go under the last post.
  */
 export function* splitIntoTelegramPosts(
   startIndex: number,
   message: Message,
   plain: boolean,
+  buttons: readonly Button[] = [],
 ): Generator<MessagePart<Post>> {
   const format = plain ? PLAIN_FORMAT : HTML_FORMAT
   const title = format.bold(format.text(titleLine(message), MAX_TITLE_LENGTH))
@@ -33,15 +43,30 @@ export function* splitIntoTelegramPosts(
   const max = sizePerAlert(message.alerts.length, { total: 20_000, min: 500, max: availableLength - 2 })
   const texts = mapLazily(message.alerts.slice(startIndex), (alert) => renderAlert(alert, message, format, max))
   let heading = startIndex === 0 ? firstHeading : continuedHeading
+  let remainingCount = message.alerts.length - startIndex
   for (const group of packIntoGroups(texts, {
     count: MAX_TEXT_LENGTH,
     size: availableLength,
     measureSize: (text) => format.measureSize(text) + 2,
   })) {
     const text = [heading, ...group].join('\n\n')
-    yield { alertCount: group.length, body: plain ? { text } : { text, parse_mode: 'HTML' } }
+    const post: Post = plain ? { text } : { text, parse_mode: 'HTML' }
+    remainingCount -= group.length
+    yield { alertCount: group.length, body: remainingCount === 0 ? addButtons(post, buttons) : post }
     heading = continuedHeading
   }
+}
+
+/** Gives each button its own row, so that a phone has room for its label. */
+function addButtons(post: Post, buttons: readonly Button[]): Post {
+  if (buttons.length === 0) return post
+  const rows = buttons.map(({ label, key }) => [{ text: oneLine(label), callback_data: key }])
+  return { ...post, reply_markup: { inline_keyboard: rows } }
+}
+
+/** Renders the silent answer to a press. */
+export function renderAnswer(text: string): Post {
+  return { text: PLAIN_FORMAT.text(oneLine(text), MAX_TEXT_LENGTH), disable_notification: true }
 }
 
 /**

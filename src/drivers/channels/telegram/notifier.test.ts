@@ -370,3 +370,37 @@ describe('an edit', () => {
     expect(manners.messages).toHaveLength(4)
   })
 })
+
+describe('buttons', () => {
+  const key = 'a'.repeat(32)
+  const buttons = [{ label: 'Acknowledge', key }]
+  const shown = [{ label: 'Acknowledge', data: key }]
+
+  it.each([false, true])('each chat gets the buttons under its last post (plain text: %s)', async (isPlainText) => {
+    const { manners, send } = await bench({}, { chats: [A, B] })
+    await send({ message: longMessage(2), buttons, isPlainText })
+    expect(manners.messages.map((post) => post.buttons)).toEqual([undefined, shown, undefined, shown])
+  })
+
+  it('a resumed message gets its buttons', async () => {
+    const { manners, send } = await bench()
+    await send({ message: longMessage(2), buttons, progress: JSON.stringify({ [A]: { alerts: 1, ids: ['1'] } }) })
+    expect(manners.messages.map((post) => post.buttons)).toEqual([shown])
+  })
+
+  it('buttons survive an edit that shortens the message, and an edit without them removes them', async () => {
+    const { manners, server, send } = await bench()
+    const original = refIn(await send({ message: longMessage(2), buttons }))
+    const edit = refIn(await send({ edit: original, buttons }))
+    expect(manners.messages.map((post) => post.buttons)).toEqual([shown])
+    await send({ edit })
+    expect(manners.messages.map((post) => post.buttons)).toEqual([undefined])
+    expect(server.requests.at(-1)?.text).not.toContain('reply_markup')
+  })
+
+  it('an error that echoes a key does not reveal it', async () => {
+    const { manners, send } = await bench()
+    manners.reply = () => ({ status: 502, body: `cannot forward ${key}` })
+    expect(refusalIn(await send({ buttons })).sentence).not.toContain(key)
+  })
+})

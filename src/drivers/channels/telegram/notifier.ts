@@ -1,27 +1,20 @@
 import { parseJsonObject } from '../../../core/json.ts'
-import { type HttpFailure, type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
+import type { PressReader } from '../../../ports/buttons.ts'
 import type { Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import {
   isAllSent,
   NO_PROGRESS,
   type PostFailure,
-  type PostResult,
   type Progress,
   parseProgress,
   sendParts,
   waitForRateLimit,
 } from '../message-parts.ts'
-import {
-  catchMissingSecret,
-  failureFromStatus,
-  noResponseFailure,
-  preventRepeatedPlainTextRetry,
-  redactedExcerpt,
-  resendIfEditRejected,
-  sendFailure,
-} from '../outcome.ts'
+import { catchMissingSecret, preventRepeatedPlainTextRetry, resendIfEditRejected, sendFailure } from '../outcome.ts'
+import { INVALID_TOKEN_MESSAGE, TelegramClient } from './client.ts'
 import type { TelegramSettings } from './driver.ts'
 import { type Post, splitIntoTelegramPosts } from './layout.ts'
+import { TelegramPressReader } from './presses.ts'
 
 /** The delivery progress of a message in each chat. */
 type ProgressByChat = Readonly<Record<string, Progress>>
@@ -39,6 +32,7 @@ export class TelegramNotifier implements Notifier {
   readonly name: string
   readonly type = 'telegram'
   readonly edits = true
+  readonly presses: PressReader
   readonly #settings: TelegramSettings
   readonly #client: TelegramClient
   readonly #now: () => number
@@ -49,13 +43,13 @@ export class TelegramNotifier implements Notifier {
     this.name = name
     this.#settings = settings
     this.#client = new TelegramClient(settings)
+    this.presses = new TelegramPressReader(settings, this.#client, now)
     this.#now = now
   }
 
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return catchMissingSecret(async () => {
-      if (!this.#client.hasValidToken())
-        return sendFailure('rejected', 'later', 'the token is not of the form 123456:ABC-DEF')
+      if (!this.#client.hasValidToken()) return sendFailure('rejected', 'later', INVALID_TOKEN_MESSAGE)
       const initialProgress = parseChatProgress(request.progress)
       const original = parseChatProgress(request.edit)
       let progressByChat: ProgressByChat = initialProgress
@@ -75,7 +69,7 @@ export class TelegramNotifier implements Notifier {
 
   async #sendTo(
     chat: string,
-    { message, isPlainText }: SendRequest,
+    { message, isPlainText, buttons }: SendRequest,
     initialProgress = NO_PROGRESS,
     { ids: original } = NO_PROGRESS,
     signal: AbortSignal,
@@ -95,7 +89,7 @@ export class TelegramNotifier implements Notifier {
     }
     const options = { timeLimitMs: this.#settings.timeout, signal, now: this.#now }
     const result = await sendParts(
-      splitIntoTelegramPosts(initialProgress.alerts, message, isPlainText),
+      splitIntoTelegramPosts(initialProgress.alerts, message, isPlainText, buttons),
       initialProgress,
       post,
       options,
@@ -156,151 +150,4 @@ function parseChatProgress(text: string | undefined): ProgressByChat {
       return progress === undefined ? [] : [[chat, progress]]
     }),
   )
-}
-
-/** A client for the Bot API. Every request URL contains the secret token. */
-class TelegramClient {
-  readonly #settings: TelegramSettings
-  /** Maps the configured ID of each group that has become a supergroup to its new ID. */
-  readonly #migratedChats = new Map<string, string>()
-
-  constructor(settings: TelegramSettings) {
-    this.#settings = settings
-  }
-
-  hasValidToken(): boolean {
-    return /^\d+:[\w-]+$/.test(this.#token())
-  }
-
-  async post(chat: string, post: Post, signal: AbortSignal): Promise<PostResult> {
-    const { silent, threadId } = this.#settings
-    const [id = '', topic] = chat.split(':')
-    const thread = topic === undefined ? threadId : Number(topic)
-    // To post to a forum's General topic (ID 1), the thread ID must be omitted.
-    const options = {
-      disable_notification: post.disable_notification ?? silent,
-      message_thread_id: thread === 1 ? undefined : thread,
-      ...NO_LINK_PREVIEW,
-    }
-    const token = this.#token()
-    return toPostResult(await this.#callWithMigration('sendMessage', token, id, { ...post, ...options }, signal), token)
-  }
-
-  async edit(chat: string, messageId: string, post: Post, signal: AbortSignal): Promise<PostResult> {
-    const [id = ''] = chat.split(':')
-    const token = this.#token()
-    const body = { ...post, message_id: Number(messageId), ...NO_LINK_PREVIEW }
-    return toPostResult(await this.#callWithMigration('editMessageText', token, id, body, signal), token, messageId)
-  }
-
-  /** Deletes a post and ignores failures. For example, Telegram does not delete messages older than two days. */
-  async remove(chat: string, messageId: string, signal: AbortSignal): Promise<void> {
-    const [id = ''] = chat.split(':')
-    await this.#callWithMigration('deleteMessage', this.#token(), id, { message_id: Number(messageId) }, signal)
-  }
-
-  #token(): string {
-    return this.#settings.token.reveal().trim()
-  }
-
-  async #callWithMigration(method: string, token: string, id: string, body: object, signal: AbortSignal) {
-    const response = await this.#call(method, token, this.#migratedChats.get(id) ?? id, body, signal)
-    const newChatId = parseMigratedChatId(response)
-    if (newChatId === undefined) return response
-    this.#migratedChats.set(id, newChatId)
-    return this.#call(method, token, newChatId, body, signal)
-  }
-
-  #call(
-    method: string,
-    token: string,
-    id: string,
-    body: object,
-    signal: AbortSignal,
-  ): Promise<HttpResponse | HttpFailure> {
-    return httpCall({
-      url: `${this.#settings.apiUrl.replace(/\/+$/, '')}/bot${token}/${method}`,
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ chat_id: id.startsWith('@') ? id : Number(id), ...body }),
-      timeoutMs: this.#settings.timeout,
-      signal,
-    })
-  }
-}
-
-/** Link previews are disabled so that a graph does not appear below every alert. */
-const NO_LINK_PREVIEW = { link_preview_options: { is_disabled: true } }
-
-/** The common format of Bot API responses (https://core.telegram.org/bots/api#making-requests). */
-type TelegramResponse = {
-  readonly ok?: unknown
-  readonly description?: unknown
-  readonly result?: { readonly message_id?: unknown } | boolean
-  readonly parameters?: { readonly retry_after?: unknown; readonly migrate_to_chat_id?: unknown }
-}
-
-const CHAT_NOT_FOUND_PATTERN =
-  /chat not found|message thread not found|group is deactivated|PEER_ID_INVALID|TOPIC_(?:CLOSED|DELETED)/i
-/**
- * Matches errors for messages that can no longer be edited. The Bot API forwards the upper-case error codes from
- * Telegram's servers.
- */
-const NOT_EDITABLE_PATTERN =
-  /message to edit not found|message can't be edited|no text in the message to edit|MESSAGE_(?:ID_INVALID|EDIT_TIME_EXPIRED|AUTHOR_REQUIRED)/i
-
-/**
- * Interprets the response to a post or an edit. For an edit, `editedId` is the ID of the edited message. An edit that
- * changes nothing is treated as a success.
- */
-function toPostResult(response: HttpResponse | HttpFailure, token: string, editedId?: string): PostResult {
-  if (!response.ok) return noResponseFailure(response)
-  const body = parseResponseBody(response)
-  if (response.status !== 200) {
-    if (editedId !== undefined && /message is not modified/i.test(String(body?.description)))
-      return { ok: true, id: editedId }
-    return failureFromResponse(response, body, token)
-  }
-  const id = typeof body?.result === 'object' && body.ok === true ? body.result?.message_id : undefined
-  if (typeof id !== 'number') {
-    const sentence = 'the response (HTTP 200) is not from Telegram: check apiUrl'
-    return sendFailure('malformed-answer', 'later', sentence, { mayHaveArrived: true })
-  }
-  return { ok: true, id: String(id) }
-}
-
-/** Returns the new chat ID if the response says that the group has become a supergroup. */
-export function parseMigratedChatId(response: HttpResponse | HttpFailure): string | undefined {
-  const id =
-    response.ok && response.status === 400 ? parseResponseBody(response)?.parameters?.migrate_to_chat_id : undefined
-  return Number.isInteger(id) ? String(id) : undefined
-}
-
-function failureFromResponse(response: HttpResponse, body: TelegramResponse | undefined, token: string): PostFailure {
-  const { status } = response
-  const secrets = [token, token.split(':')[1] ?? '']
-  const detail = redactedExcerpt(typeof body?.description === 'string' ? body.description : response.text, secrets)
-  const sentence = `the server returned HTTP ${status}: ${detail}`
-  if (status === 429) {
-    const seconds = body?.parameters?.retry_after
-    const requestedDelayMs =
-      typeof seconds === 'number' && seconds >= 0 && seconds <= 86_400 ? Math.ceil(seconds * 1000) : undefined
-    return sendFailure('rate-limited', 'later', sentence, {
-      retryAfterMs: requestedDelayMs ?? response.retryAfterMs ?? 1000,
-    })
-  }
-  if (status === 400 && NOT_EDITABLE_PATTERN.test(detail)) return sendFailure('not-found', 'anew', sentence)
-  if (status === 400 && CHAT_NOT_FOUND_PATTERN.test(detail)) return sendFailure('not-found', 'never', sentence)
-  // The bot was removed from this chat or blocked in it. Other chats may still work.
-  if (status === 403) return sendFailure('rejected', 'never', sentence)
-  if (status === 404)
-    return sendFailure(
-      'not-found',
-      'never',
-      `${sentence}: the bot does not exist, or apiUrl does not point to a Bot API server`,
-    )
-  return failureFromStatus(response, detail)
-}
-
-function parseResponseBody({ text }: HttpResponse): TelegramResponse | undefined {
-  return parseJsonObject(text)
 }

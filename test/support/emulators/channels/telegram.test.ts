@@ -11,6 +11,7 @@ beforeEach(async () => {
   manners = new TelegramEmulator({
     chats: { '-1': { topics: [7] }, '-2': { kicked: true }, '-3': { movedTo: -1 } },
     bucket: { maxCalls: 3, windowMs: 4000, now: () => now },
+    now: () => now,
   })
   server = await ChannelServer.open(manners)
 })
@@ -114,5 +115,50 @@ describe("Telegram's HTML parser", () => {
     ['<b>a</i>', 'Unmatched end tag at byte offset 4, expected "</b>", found "</i>"'],
   ])('Telegram rejects the HTML %s', (source, words) => {
     expect(parseHtml(source)).toEqual({ ok: false, description: `Bad Request: can't parse entities: ${words}` })
+  })
+})
+
+describe('the buttons and updates of the Telegram emulator', () => {
+  const press = () => manners.sendPress({ id: 1, chat: '-1' }, 'data', 42)
+  const getUpdates = async (body = {}) => (await call('getUpdates', body)).result
+
+  it.each([
+    [x(64), 200],
+    ['é'.repeat(33), 400],
+    ['', 400],
+  ])('a button with the data "%s" gets HTTP %i', async (data, status) => {
+    const keyboard = { inline_keyboard: [[{ text: 'a', callback_data: data }]] }
+    expect(await send({ text: 'a', reply_markup: keyboard })).toMatchObject({ status })
+  })
+
+  it('a press is kept for 150 seconds, and a message for a day', async () => {
+    press()
+    manners.openLink('https://t.me/lab_bot?start=a', 42)
+    now = 149_000
+    expect(await getUpdates()).toHaveLength(2)
+    now = 150_000
+    expect(await getUpdates()).toMatchObject([{ message: { text: '/start a' } }])
+    now = 86_400_000
+    expect(await getUpdates()).toEqual([])
+  })
+
+  it('a negative offset keeps only the newest update, for every reader', async () => {
+    press()
+    const id = press()
+    await getUpdates({ offset: -1 })
+    expect(await getUpdates()).toMatchObject([{ callback_query: { id } }])
+  })
+
+  it('allowed_updates is stored for the bot, and other kinds are dropped on arrival', async () => {
+    await getUpdates({ allowed_updates: ['message'] })
+    press()
+    expect(await getUpdates({ allowed_updates: [] })).toEqual([])
+  })
+
+  it('a confirmation that is long or late is rejected', async () => {
+    const query = { callback_query_id: press() }
+    expect((await call('answerCallbackQuery', { ...query, text: x(201) })).status).toBe(400)
+    now = 16_000
+    expect((await call('answerCallbackQuery', query)).description).toContain('query is too old')
   })
 })

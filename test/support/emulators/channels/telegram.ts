@@ -1,3 +1,4 @@
+import { z } from 'zod'
 import type {
   ChannelEmulator,
   ChannelReply,
@@ -5,6 +6,7 @@ import type {
 } from '../../../../src/lab/servers/channels/channel-server.ts'
 import { type BucketOptions, RateLimitBucket } from '../../../../src/lab/servers/channels/rate-limit-bucket.ts'
 import { type ParsedMarkup, parseHtml } from './telegram-html.ts'
+import { TelegramUpdates } from './telegram-updates.ts'
 
 /** A message in a chat, with all edits applied. */
 export type TelegramMessage = {
@@ -19,6 +21,7 @@ export type TelegramMessage = {
   readonly called: readonly string[]
   readonly silent: boolean
   readonly edits: number
+  readonly buttons?: readonly { readonly label: string; readonly data: string }[] | undefined
 }
 
 export type TelegramChat = {
@@ -36,20 +39,41 @@ export type TelegramOptions = {
   readonly bucket?: BucketOptions
   /** The retry delay, in seconds, to send in 429 responses while the emulator is in `ratelimit` mode. */
   readonly retryAfterSeconds?: number
+  /** The clock by which updates and presses expire. */
+  readonly now?: () => number
+  /** Shortens the wait of a long poll. */
+  readonly maxWaitMs?: number
 }
 
 type RequestParameters = Readonly<Record<string, unknown>>
 
 const MAX_TEXT_LENGTH = 4096
+const MAX_CONFIRMATION_LENGTH = 200
+const MAX_CONFIRMATION_DELAY_MS = 15_000
+const BOT_NAME = 'lab_bot'
+/** The numeric ID of a channel that is configured by its `@name`. */
+const PUBLIC_CHANNEL_ID = -1_009_999_999_999
+
+const buttonSchema = z
+  .object({ text: z.string().min(1), callback_data: z.string().min(1) })
+  .transform(({ text, callback_data: data }) => ({ label: text, data }))
+const keyboardSchema = z.object({ inline_keyboard: z.array(z.array(buttonSchema)) }).optional()
 
 /**
- * Emulates the Telegram Bot API methods for sending, editing and deleting messages. The error descriptions match those
+ * Emulates the Telegram Bot API methods for messages, buttons and updates. The error descriptions match those
  * of the real service. See https://core.telegram.org/bots/api.
  */
 export class TelegramEmulator implements ChannelEmulator {
   readonly name = 'telegram'
   readonly token: string
-  readonly #chats: Readonly<Record<string, TelegramChat>>
+  readonly updates: TelegramUpdates
+  /** The webhook that another program has set, or an empty string. */
+  webhookUrl = ''
+  /** The IDs of the presses whose progress indicator the bot has ended. */
+  readonly confirmedPresses: string[] = []
+  readonly #pressTimes = new Map<string, number>()
+  readonly #now: () => number
+  #chats: Readonly<Record<string, TelegramChat>>
   readonly #bucketOptions: BucketOptions
   readonly #buckets = new Map<string, RateLimitBucket>()
   readonly #retryAfter: number
@@ -63,6 +87,8 @@ export class TelegramEmulator implements ChannelEmulator {
     // Telegram allows 20 messages per minute in a group.
     this.#bucketOptions = options.bucket ?? { maxCalls: 20, windowMs: 60_000 }
     this.#retryAfter = options.retryAfterSeconds ?? 3
+    this.#now = options.now ?? (() => performance.now())
+    this.updates = new TelegramUpdates(this.#now, options.maxWaitMs)
   }
 
   get messages(): readonly TelegramMessage[] {
@@ -79,11 +105,49 @@ export class TelegramEmulator implements ChannelEmulator {
     this.#uneditableMessages.set(id, description)
   }
 
+  /** Presses the newest button that has this label, and returns the ID of the press. Throws if there is none. */
+  press(label: string, userId: number | string): string {
+    for (const message of this.messages.toReversed()) {
+      const button = message.buttons?.find((candidate) => candidate.label === label)
+      if (button !== undefined) return this.sendPress(message, button.data, userId)
+    }
+    throw new Error(`no message has the button "${label}"`)
+  }
+
+  /** Sends a press with any data, as a phone does that still shows a removed button. Returns the ID of the press. */
+  sendPress(
+    { id, chat, thread }: Pick<TelegramMessage, 'id' | 'chat' | 'thread'>,
+    data: string,
+    userId: number | string,
+  ): string {
+    const pressId = String(4_000_000_000 + this.#pressTimes.size)
+    this.#pressTimes.set(pressId, this.#now())
+    const message = { message_id: id, chat: toChat(chat), message_thread_id: thread, date: 0 }
+    this.updates.add('callback_query', { id: pressId, from: toUser(userId), message, chat_instance: '1', data })
+    return pressId
+  }
+
+  /** Opens a `t.me` link and presses Start in the user's private chat. Throws if the link does not lead to this bot. */
+  openLink(link: string, userId: number | string): void {
+    const [, bot, code] = /^https:\/\/t\.me\/(\w+)\?start=([\w-]{1,64})$/.exec(link) ?? []
+    if (bot !== BOT_NAME) throw new Error(`${link} is not a start link of this bot`)
+    const chat = String(userId)
+    this.#chats = { [chat]: {}, ...this.#chats }
+    this.#lastId += 1
+    this.updates.add('message', {
+      message_id: this.#lastId,
+      from: toUser(userId),
+      chat: toChat(chat),
+      date: 0,
+      text: `/start ${code}`,
+    })
+  }
+
   rateLimitReply(): ChannelReply {
     return rateLimitReply(this.#retryAfter)
   }
 
-  reply(request: ChannelRequest): ChannelReply {
+  reply(request: ChannelRequest, closed?: AbortSignal): ChannelReply | Promise<ChannelReply> {
     const [, token, method] = /^\/bot(\d+:[\w-]+)\/(\w+)$/.exec(request.path) ?? []
     if (token === undefined) return errorReply(404, 'Not Found')
     if (token !== this.token) return errorReply(401, 'Unauthorized')
@@ -91,7 +155,16 @@ export class TelegramEmulator implements ChannelEmulator {
     if (parameters === undefined) return errorReply(400, 'Bad Request: strings must be encoded in UTF-8')
     switch (method?.toLowerCase()) {
       case 'getme':
-        return successReply({ id: 123_456, is_bot: true, first_name: 'lab' })
+        return successReply({ id: 123_456, is_bot: true, first_name: 'lab', username: BOT_NAME })
+      case 'getwebhookinfo':
+        return successReply({ url: this.webhookUrl, allowed_updates: this.updates.allowedKinds })
+      case 'deletewebhook':
+        this.webhookUrl = ''
+        return successReply(true)
+      case 'getupdates':
+        return this.#getUpdates(parameters, closed)
+      case 'answercallbackquery':
+        return this.#confirmPress(parameters)
       case 'sendmessage':
         return this.#withValidChat(parameters, (chat) => this.#sendMessage(chat, parameters))
       case 'editmessagetext':
@@ -101,6 +174,31 @@ export class TelegramEmulator implements ChannelEmulator {
       default:
         return errorReply(404, 'Not Found')
     }
+  }
+
+  async #getUpdates(parameters: RequestParameters, closed: AbortSignal | undefined): Promise<ChannelReply> {
+    if (this.webhookUrl !== '') {
+      return errorReply(
+        409,
+        "Conflict: can't use getUpdates method while webhook is active; use deleteWebhook to delete the webhook first",
+      )
+    }
+    const updates = await this.updates.read(parameters, closed)
+    if (updates !== 'displaced') return successReply(updates)
+    return errorReply(
+      409,
+      'Conflict: terminated by other getUpdates request; make sure that only one bot instance is running',
+    )
+  }
+
+  #confirmPress({ callback_query_id: id, text = '' }: RequestParameters): ChannelReply {
+    const pressedAtMs = this.#pressTimes.get(String(id))
+    if (pressedAtMs === undefined || this.#now() - pressedAtMs > MAX_CONFIRMATION_DELAY_MS) {
+      return errorReply(400, 'Bad Request: query is too old and response timeout expired or query ID is invalid')
+    }
+    if (String(text).length > MAX_CONFIRMATION_LENGTH) return errorReply(400, 'Bad Request: MESSAGE_TOO_LONG')
+    this.confirmedPresses.push(String(id))
+    return successReply(true)
   }
 
   #withValidChat({ chat_id: id }: RequestParameters, handler: (chat: string) => ChannelReply): ChannelReply {
@@ -124,14 +222,14 @@ export class TelegramEmulator implements ChannelEmulator {
     if (thread !== undefined && !this.#chats[chat]?.topics?.includes(Number(thread))) {
       return errorReply(400, 'Bad Request: message thread not found')
     }
-    const parsed = parseMessageText(parameters)
+    const parsed = parseContent(parameters)
     if (!parsed.ok) return errorReply(400, parsed.description)
     this.#lastId += 1
     const message: TelegramMessage = {
       id: this.#lastId,
       chat,
       ...(thread === undefined ? {} : { thread: Number(thread) }),
-      ...toMessageFields(parsed),
+      ...parsed.fields,
       silent: parameters.disable_notification === true || parameters.disable_notification === 'true',
       edits: 0,
     }
@@ -146,9 +244,9 @@ export class TelegramEmulator implements ChannelEmulator {
     if (found === undefined || found.chat !== chat) return errorReply(400, 'Bad Request: message to edit not found')
     const editError = this.#uneditableMessages.get(id)
     if (editError !== undefined) return errorReply(400, `Bad Request: ${editError}`)
-    const parsed = parseMessageText(parameters)
+    const parsed = parseContent(parameters)
     if (!parsed.ok) return errorReply(400, parsed.description)
-    const edited = { ...found, ...toMessageFields(parsed), edits: found.edits + 1 }
+    const edited = { ...found, ...parsed.fields, edits: found.edits + 1 }
     if (JSON.stringify({ ...edited, edits: 0 }) === JSON.stringify({ ...found, edits: 0 })) {
       const detail =
         'specified new message content and reply markup are exactly the same as a current content and reply markup of the message'
@@ -179,6 +277,26 @@ function parseParameters({ headers, query, text }: ChannelRequest): RequestParam
   }
 }
 
+/** Parses the text and the buttons of a post. An edit without `reply_markup` removes the buttons. */
+function parseContent(parameters: RequestParameters) {
+  const parsed = parseMessageText(parameters)
+  if (!parsed.ok) return parsed
+  const keyboard = keyboardSchema.safeParse(parameters.reply_markup)
+  if (!keyboard.success) return badRequest("can't parse inline keyboard button")
+  const buttons = keyboard.data?.inline_keyboard.flat()
+  if (buttons?.some(({ data }) => Buffer.byteLength(data) > 64)) return badRequest('BUTTON_DATA_INVALID')
+  return { ok: true, fields: { ...toMessageFields(parsed), buttons } } as const
+}
+
+function toChat(chat: string): object {
+  if (chat.startsWith('@')) return { id: PUBLIC_CHANNEL_ID, type: 'channel', username: chat.slice(1) }
+  return { id: Number(chat), type: chat.startsWith('-') ? 'supergroup' : 'private' }
+}
+
+function toUser(id: number | string): object {
+  return { id: Number(id), is_bot: false, first_name: 'Anna' }
+}
+
 function parseMessageText({ text = '', parse_mode: mode }: RequestParameters): ParsedMarkup {
   const modes = [undefined, '', 'html']
   const parseMode = typeof mode === 'string' ? mode.toLowerCase() : mode
@@ -191,7 +309,7 @@ function parseMessageText({ text = '', parse_mode: mode }: RequestParameters): P
   return parsed.text.length > MAX_TEXT_LENGTH ? badRequest('message is too long') : parsed
 }
 
-function badRequest(reason: string): ParsedMarkup {
+function badRequest(reason: string): Extract<ParsedMarkup, { ok: false }> {
   return { ok: false, description: `Bad Request: ${reason}` }
 }
 
