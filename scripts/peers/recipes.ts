@@ -1,4 +1,4 @@
-/** Describes how to get one third-party program for the tests from Debian packages. */
+/** Describes how to get one third-party program for the tests from Debian packages or conda-forge. */
 export type Recipe = {
   /** The name of the program, which is also its key in `peers.json`. */
   readonly name: string
@@ -9,6 +9,8 @@ export type Recipe = {
    * the system lacks.
    */
   readonly packages: readonly (readonly string[])[]
+  /** A package of conda-forge, for a program that Debian lacks. Fetching it needs micromamba. */
+  readonly condaPackage?: string
   /** Packages to unpack without their dependencies. Use this if the program does not need most of the dependencies. */
   readonly packagesWithoutDeps?: readonly string[]
   /**
@@ -165,6 +167,14 @@ export const RECIPES: readonly Recipe[] = [
     name: 'transmission-daemon',
     packages: [['transmission-daemon']],
     check: { args: ['--version'], expectedOutput: /^transmission-daemon \d/ },
+  },
+  // An installed `ntfy` may be an unrelated Python program of the same name.
+  {
+    name: 'ntfy',
+    packages: [],
+    condaPackage: 'ntfy',
+    forceUnpack: true,
+    check: { args: ['serve', '--help'], expectedOutput: /listen-http/ },
   },
   // These tools build, store and run container images.
   {

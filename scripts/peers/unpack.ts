@@ -14,6 +14,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { Apt, runCommand } from './apt.ts'
+import { fetchCondaPackage } from './conda.ts'
 import { buildDerivedRootfs, debootstrap } from './debootstrap.ts'
 import type { Recipe } from './recipes.ts'
 
@@ -51,13 +52,18 @@ export async function unpackRecipe(
     const failureReason = readFileIfExists(join(installDir, 'broken'))
     return failureReason === undefined ? { path: wrapper } : { reason: failureReason }
   }
-  if (!isExecutable('/usr/bin/apt-get') || !isExecutable('/usr/bin/dpkg-deb')) {
+  const { condaPackage } = recipe
+  const hasApt = isExecutable('/usr/bin/apt-get') && isExecutable('/usr/bin/dpkg-deb')
+  if (condaPackage === undefined && !hasApt) {
     return { reason: `${recipe.name} is not installed, and cannot be downloaded without apt` }
   }
   report(`test peers: unpacking ${recipe.name} into the cache (once)`)
   const workDir = mkdtempSync(join(cache, 'unpacking-'))
   try {
-    const fetchFailure = await fetchDebs(recipe, apt, workDir)
+    const fetchFailure =
+      condaPackage === undefined
+        ? await fetchDebs(recipe, apt, workDir)
+        : await fetchCondaPackage(condaPackage, workDir, signal)
     if (fetchFailure) return fetchFailure
     const installFailure = await installAndVerify(recipe, workDir, signal)
     // Failures are cached too, so that a program that cannot run here is not downloaded again each time.

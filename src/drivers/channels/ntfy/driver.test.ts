@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import type { NtfySettings } from './driver.ts'
-import { ntfyDriver } from './driver.ts'
+import { generateTopic, ntfyDriver } from './driver.ts'
 
 const { schema } = ntfyDriver
 const fromUrl = (text: string) => ntfyDriver.fromUrl(new URL(text))
@@ -35,6 +35,31 @@ describe('settings', () => {
   })
 })
 
+describe('buttons', () => {
+  const home = { topic: 'home', answerTopic: 'answers' }
+
+  it.each([
+    ['acknowledge', 'no answer topic', { topic: 'home' }, 'set answerTopic'],
+    ['acknowledge', 'one topic for both ways', { ...home, answerTopic: 'home' }, 'must differ'],
+    ['repair', 'a topic that can be guessed', home, 'protected topic'],
+  ] as const)('ntfy refuses "buttons: %s" with %s', (mode, _, settings, problem) => {
+    expect(ntfyDriver.findButtonProblem(schema.parse(settings), mode)).toContain(problem)
+  })
+
+  it.each([
+    ['acknowledge', 'any topic', home],
+    ['repair', 'a generated topic', { ...home, topic: generateTopic() }],
+    ['repair', 'a login', { ...home, token: { env: 'NO_SUCH_NTFY_TOKEN' } }],
+    ['repair', 'a topic that cannot be read yet', { ...home, topic: { env: 'NO_SUCH_NTFY_TOPIC' } }],
+  ] as const)('ntfy accepts "buttons: %s" with %s', (mode, _, settings) => {
+    expect(ntfyDriver.findButtonProblem(schema.parse(settings), mode)).toBeUndefined()
+  })
+})
+
+it('the advice for ntfy covers both kinds of phone and a server of one’s own', () => {
+  expect(ntfyDriver.ringAdvice).toMatch(/Android.*iPhone.*critical alerts.*upstream-base-url.*Focus/)
+})
+
 describe('a short URL', () => {
   it.each([
     ['ntfy://push.example.org/topic', { server: 'https://push.example.org', topic: 'topic' }],
@@ -48,6 +73,10 @@ describe('a short URL', () => {
     [
       'ntfy://h/topic?cache=no&firebase=No&email=a@b.c',
       { server: 'https://h', topic: 'topic', extraFields: { cache: 'no', firebase: 'no', email: 'a@b.c' } },
+    ],
+    [
+      'ntfy://h/topic?answertopic=Topic_1&clear=yes',
+      { server: 'https://h', topic: 'topic', answerTopic: 'Topic_1', clear: true },
     ],
     ['ntfy://h/topic?cache=yes&firebase=yes', { server: 'https://h', topic: 'topic' }],
   ])('the ntfy short URL %s is parsed', (text, expected) => {
@@ -69,6 +98,8 @@ describe('a short URL', () => {
     'ntfy://host/s3cret?scheme=ftp',
     'ntfy://host/topic?s3cret=1',
     'ntfy://host/s3cret?delay=8h',
+    'ntfy://host/topic?answertopic=s3cret/more',
+    'ntfy://host/s3cret?clear=maybe',
     'ntfy://user@host/s3cret',
     'ntfy://user:%zz@host/s3cret',
     'ntfy://user:s3cret@host/topic?token=s3cret',

@@ -61,6 +61,15 @@ describe('outdated notifications', () => {
     expect(manners.visibleMessages.map(({ title }) => title)).toEqual(['✅ RESOLVED pve3 is down'])
   })
 
+  it('nothing is cleared by default, even if an earlier version has queued that', async () => {
+    const { manners, notifier, send } = await lab()
+    const sent = await send(plainOrNot())
+    const edit = sent.ok ? (sent.ref ?? '') : ''
+    for (const isSilentEdit of [false, true]) await send({ ...plainOrNot(over), edit, isSilentEdit })
+    expect(notifier.edits).toBe(false)
+    expect(manners.visibleMessages).toHaveLength(2)
+  })
+
   it('every part of a split message is cleared', async () => {
     const { manners, notifier, send } = await lab({}, { clear: true })
     const sent = await send(plainOrNot(many))
@@ -209,6 +218,48 @@ describe('a message', () => {
     expect(await send({ message, isPlainText: false })).toMatchObject({ ok: false, retryAdvice: 'plain' })
     expect(await send({ message, isPlainText: true })).toMatchObject({ ok: true })
     expect(manners.messages).toHaveLength(1)
+  })
+})
+
+describe('a ring', () => {
+  const buttons = [
+    { label: 'Acknowledge', key: 'a'.repeat(32) },
+    { label: 'Restart', key: 'b'.repeat(32) },
+  ]
+
+  it('only the first post of a new ring has priority 5 and the buttons', async () => {
+    const { manners, send } = await lab({}, { answerTopic: 'answers' })
+    await send({ ...plainOrNot({ ...many, isNewRing: true }), buttons })
+    expect(manners.messages.slice(0, 2).map(({ priority, actions }) => [priority, actions?.length])).toEqual([
+      [5, 3],
+      [2, 1],
+    ])
+  })
+
+  it('ntfy buttons displace runbook links, and carry their key but no login', async () => {
+    const { manners, server, send } = await lab(
+      { authorization: 'Bearer tk_1' },
+      { answerTopic: 'answers', token: new InMemorySecret('tk_1') },
+    )
+    const alerts = [1, 2, 3].map((n) => sampleAlert({ runbookUrl: `https://example.org/${n}` }))
+    await send({ ...plainOrNot(sampleMessage({ alerts })), buttons })
+    const url = `${server.url}/answers`
+    expect(manners.messages[0]?.actions).toEqual([
+      ...buttons.map(({ label, key }) => ({ action: 'http', label, url, method: 'POST', body: key })),
+      expect.objectContaining({ url: 'https://example.org/1' }),
+    ])
+  })
+
+  it('a ring goes out without buttons if the answer topic cannot be read', async () => {
+    const { manners, send } = await lab({}, { answerTopic: new Secret({ env: 'NO_SUCH_NTFY_TOPIC' }) })
+    await send({ ...plainOrNot(), buttons })
+    expect(manners.messages).toMatchObject([{ actions: [{ label: 'Runbook' }] }])
+  })
+
+  it('an error that quotes a button reveals neither its key nor the answer topic', async () => {
+    const { manners, send } = await lab({}, { answerTopic: 's3cret-answers' })
+    manners.reply = () => ({ status: 400, body: JSON.stringify({ error: `s3cret-answers ${buttons[0]?.key}` }) })
+    expect(expectFailure(await send({ ...plainOrNot(), buttons })).sentence).not.toMatch(/s3cret|aaaa/)
   })
 })
 

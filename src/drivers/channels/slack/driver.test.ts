@@ -52,3 +52,9 @@ describe('a short URL', () => {
     expect(JSON.stringify(found)).not.toContain('hunter2')
   })
 })
+
+it('the reference and the advice say that Slack’s `here` notifies only those who are active', () => {
+  for (const text of [slackDriver.schema.shape.mention.description, slackDriver.ringAdvice]) {
+    expect(text).toContain('`here` notifies only those who are active')
+  }
+})

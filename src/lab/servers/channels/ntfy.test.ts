@@ -111,3 +111,15 @@ describe('rate limiting', () => {
     expect(statuses(61).filter((status) => status === 200)).toHaveLength(60)
   })
 })
+
+it.each([
+  [403, []],
+  [200, ['answers']],
+])('a closed ntfy answers a press with %i if everyone may write to %j', (status, writeOnlyTopics) => {
+  const server = ntfy({ authorization: 'Bearer tk_1', writeOnlyTopics })
+  const actions = [{ action: 'http', label: 'Restart', url: 'http://127.0.0.1/answers', body: 'key' }]
+  expect(server.press({ id: 'm', time: 0, event: 'message', topic: 'home', message: 'Down', actions }, 'Restart')).toBe(
+    status,
+  )
+  expect(server.reply({ ...get(''), path: '/answers/json' }).status).toBe(403)
+})
