@@ -311,6 +311,8 @@ export class RunningDaemon implements Daemon {
       recorder: this.#deps.recorder,
       lacksAddress: this.#names.lacksAddress,
       shouldRemind: (incident) => this.#pairService?.shouldRemind(incident) ?? true,
+      isLeader: () => this.pair?.getRefusalReason() === undefined,
+      remedies: () => this.#services.proxmox.guestRemedies(),
       site: () => ({
         state: this.state(),
         now: clock.now(),

@@ -32,6 +32,7 @@ type ProxmoxServiceApi = Pick<
   | 'nodeWatchdogs'
   | 'guestWatchdogs'
   | 'guestOrderService'
+  | 'guestRemedies'
   | 'applicationChoices'
   | 'reboots'
   | 'lastReboot'
@@ -43,6 +44,7 @@ const NOOP_PROXMOX_SERVICE: ProxmoxServiceApi = {
   findHostName: () => undefined,
   guestWatchdogs: () => undefined,
   guestOrderService: () => undefined,
+  guestRemedies: () => undefined,
   applicationChoices: () => undefined,
   nodeWatchdogs: () => undefined,
   reboots: async () => failure('no-such-node', 'No Proxmox cluster is configured.'),

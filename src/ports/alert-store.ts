@@ -30,6 +30,7 @@ export const RECORD_KINDS = [
   'past-problem',
   'down',
   'reading',
+  'button',
 ] as const
 export type RecordKind = (typeof RECORD_KINDS)[number]
 

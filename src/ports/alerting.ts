@@ -67,6 +67,8 @@ export type ChannelStatus = ChannelQueue & {
   readonly delivered: number
   readonly failures: Readonly<Record<string, number>>
   readonly servers?: readonly ServerStatus[]
+  /** Why the presses of the channel's buttons cannot be read. */
+  readonly buttonFailure?: string
 }
 
 /**

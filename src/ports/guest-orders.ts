@@ -1,3 +1,4 @@
+import type { Remedy } from '../core/buttons/keys.ts'
 import type { Hold } from '../core/codes.ts'
 import type { GuestOrder } from '../core/guests/orders.ts'
 import type { OrderResponse } from './updates.ts'
@@ -20,4 +21,14 @@ export interface GuestOrders {
   /** Runs the final check of a reset, and sends nothing. */
   previewReset(request: GuestOrderRequest): Promise<GuestOrderPreview>
   reset(request: GuestOrderRequest & { readonly by: string }): Promise<OrderResponse>
+}
+
+/** Called once an order has passed its checks, just before it is sent. It can still refuse the order. */
+export type OrderGate = () => Hold | undefined
+
+/** Handles the orders that come from the buttons of a message. */
+export interface GuestRemedies {
+  /** Decides from what is already known, without any request. */
+  mayOffer(remedy: Remedy): boolean
+  run(remedy: Remedy, by: string, commit: OrderGate): Promise<OrderResponse>
 }

@@ -34,6 +34,8 @@ export type AlertServiceDeps = {
   readonly pageUrl?: string
   readonly shouldRemind?: AlertPathDeps['shouldRemind']
   readonly site?: AlertPathDeps['site']
+  readonly isLeader?: AlertPathDeps['isLeader']
+  readonly remedies?: AlertPathDeps['remedies']
   readonly lacksAddress?: AlertPathDeps['lacksAddress']
   /** Sends an input to the core state machine. */
   readonly dispatch: (input: Input) => void
@@ -107,6 +109,8 @@ export class AlertService {
       random: Math.random,
       shouldRemind: deps.shouldRemind,
       site: deps.site,
+      isLeader: deps.isLeader,
+      remedies: deps.remedies,
       lacksAddress: deps.lacksAddress,
       minuteOfDay,
       heartbeatsIn: this.#incomingHeartbeats,

@@ -36,7 +36,7 @@ import { RebootWatch } from '../../engine/reboots/reboot-watch.ts'
 import type { ApplicationChoices } from '../../ports/applications.ts'
 import type { CheckDataProvider } from '../../ports/check-source.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { GuestOrders } from '../../ports/guest-orders.ts'
+import type { GuestOrders, GuestRemedies } from '../../ports/guest-orders.ts'
 import type { GuestWatchdogs } from '../../ports/guest-watchdog.ts'
 import type { NodeKey } from '../../ports/journal-tails.ts'
 import type { NodeWatchdogs } from '../../ports/node-watchdog.ts'
@@ -157,6 +157,10 @@ export class ClusterService {
 
   nodeWatchdogs(): NodeWatchdogs | undefined {
     return this.#clusters.length === 0 ? undefined : this.#nodeWatchdogs.disarmService
+  }
+
+  guestRemedies(): GuestRemedies | undefined {
+    return this.#guests.remedies
   }
 
   guestOrderService(): GuestOrders | undefined {

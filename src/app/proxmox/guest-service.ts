@@ -23,6 +23,7 @@ import type { ApplicationDeps } from '../../engine/guests/deps.ts'
 import { GuestMonitor } from '../../engine/guests/monitor.ts'
 import { GuestOrderService } from '../../engine/guests/orders.ts'
 import { findHostForGuest, GuestProbes } from '../../engine/guests/probes.ts'
+import { GuestRemedyService } from '../../engine/guests/remedies.ts'
 import type { ApplicationChoices } from '../../ports/applications.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { GuestOrderRequest } from '../../ports/guest-orders.ts'
@@ -58,6 +59,7 @@ type RunningMonitor = { readonly monitor: GuestMonitor; readonly stop: () => Pro
 export class GuestService {
   readonly commands = new GuestCommands(() => this.#monitors())
   readonly orders: GuestOrderService
+  readonly remedies: GuestRemedyService
   readonly #deps: GuestServiceDeps
   readonly #runningMonitors = new Map<ClusterWatch, RunningMonitor>()
   readonly #probes: GuestProbes
@@ -117,6 +119,7 @@ export class GuestService {
       perform: (action) => deps.clients.actions.perform(action),
       toHoldTarget: this.toHoldTarget,
     })
+    this.remedies = new GuestRemedyService(this.orders, (cluster) => this.getMonitor(cluster))
     this.#probes = new GuestProbes({
       icmp,
       ownAddresses: listLocalAddresses,

@@ -18,6 +18,7 @@ export function withRecording(notifier: Notifier, recorder: Recorder, clock: Clo
     get servers() {
       return notifier.servers
     },
+    presses: notifier.presses,
     readBack: notifier.readBack?.bind(notifier),
     close: () => notifier.close(),
     async send(request, signal) {

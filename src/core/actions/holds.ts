@@ -215,6 +215,14 @@ export const HOLD_RULES_BY_PURPOSE = {
     description: 'Start, resume, restart or reset a guest at an operator’s request',
     ...GUEST_ORDER_HOLD_RULES,
   },
+  'guest-remedy': {
+    description: 'Offer or accept such a request through a button on the phone',
+    ...GUEST_ORDER_HOLD_RULES,
+    store: [storeUnavailableRule()],
+    pause: GUEST_HOLD_RULES.pause,
+    maintenance: GUEST_HOLD_RULES.maintenance,
+    'dry-run': [dryRunRule('The watchdog is in dry-run mode.')],
+  },
   'late-start': {
     description: 'Start a guest that has shut down only after its ordered restart had failed',
     ...GUEST_ORDER_HOLD_RULES,

@@ -22,6 +22,7 @@ import {
 } from '../../ports/alerting.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
 import type { EventDeliveryState } from '../../ports/relay-peer.ts'
+import { ButtonService } from './buttons/service.ts'
 import { FirstChannelBackfill, RemovedChannelTracker } from './delivery/dead-letters.ts'
 import { DirectDelivery } from './delivery/direct.ts'
 import { Relay } from './delivery/relay.ts'
@@ -83,6 +84,7 @@ export class AlertPath implements Alerting {
   readonly #directDelivery: DirectDelivery
   readonly #testMessageSender: TestMessageSender
   readonly #drills: DrillRunner
+  readonly #buttons: ButtonService
   readonly #workers: ChannelWorkerPool
   readonly #dispatcher: Dispatcher
   readonly #stormDetector = new StormDetector()
@@ -136,7 +138,20 @@ export class AlertPath implements Alerting {
       },
       deps.drill,
     )
+    this.#buttons = new ButtonService({
+      ...{ clock, transactions, setup, log },
+      isLeader: deps.isLeader ?? (() => true),
+      remedies: deps.remedies,
+      closeSignal: this.#closing.signal,
+      wakeDispatcher: () => this.#dispatcher.wake(),
+      sendNotice: (channel, content) => {
+        // A report would link to the page of the weekly report.
+        const sender = { ...this.#setup.senderInfo, pageUrl: undefined }
+        void this.#testMessageSender.sendToChannel(channel, composeReportMessage(content, sender, transactions.nowMs()))
+      },
+    })
     this.#workers = new ChannelWorkerPool({
+      issueButtons: (channel, outgoing) => this.#buttons.issue(channel, outgoing),
       clock,
       store,
       setup,
@@ -162,6 +177,7 @@ export class AlertPath implements Alerting {
       clock,
       transactions,
       relay: this.#relay,
+      buttons: this.#buttons,
       sweep: this.#mutingSweep,
       removedChannels: this.#removedChannels,
       firstChannelBackfill: this.#firstChannelBackfill,
@@ -284,7 +300,7 @@ export class AlertPath implements Alerting {
     const { store, heartbeatsIn, heartbeatsOut } = this.#deps
     const { lastReport, lastSuccessAtMs: okMs, dueMs } = this.#drills
     return {
-      channels: listChannelStatuses(this.#setup, this.#workers, store.queues()),
+      channels: listChannelStatuses(this.#setup, this.#workers, this.#buttons, store.queues()),
       inbox: store.inboxSize(),
       firing: this.#muting.countFiring(),
       ignored: this.#muting.countIgnored() || undefined,
@@ -531,6 +547,7 @@ function computeDueTimeLimits({ setup }: AlertTransaction): DueTimeLimits {
 function listChannelStatuses(
   setup: AlertingSetup,
   workers: ChannelWorkerPool,
+  buttons: ButtonService,
   queues: readonly ChannelQueue[],
 ): AlertingStatus['channels'] {
   const queuesByChannel = new Map(queues.map((queue) => [queue.channel, queue]))
@@ -550,6 +567,7 @@ function listChannelStatuses(
         lastError: worker?.health.lastError,
         ...(worker?.counts ?? { delivered: 0, failures: {} }),
         servers: worker?.serverStatus,
+        buttonFailure: buttons.getFailure(channel)?.sentence,
       },
     ]
   })

@@ -6,6 +6,7 @@ import type { ProblemContext } from '../../core/problems/grouping/types.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { HeartbeatReceiver, OutgoingHeartbeatStatus } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
+import type { GuestRemedies } from '../../ports/guest-orders.ts'
 import type { Notifier } from '../../ports/notifier.ts'
 import type { RelayPeer } from '../../ports/relay-peer.ts'
 
@@ -67,6 +68,9 @@ export type AlertPathDeps = {
    * function is not set, alerts are not grouped into problems.
    */
   readonly site?: () => ProblemContext
+  /** Only the leader of a pair offers buttons and listens for them. */
+  readonly isLeader?: () => boolean
+  readonly remedies?: () => GuestRemedies | undefined
   /** Reports whether a channel's name cannot be resolved. Its failures then say nothing about the internet uplink. */
   readonly lacksAddress?: (channel: string) => boolean
   readonly onObservation: (observation: AlertingObservation) => void

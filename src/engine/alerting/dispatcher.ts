@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { HOUR_MS } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
+import type { ButtonService } from './buttons/service.ts'
 import type { FirstChannelBackfill, RemovedChannelTracker } from './delivery/dead-letters.ts'
 import { expireDeliveries } from './delivery/dead-letters.ts'
 import type { Relay } from './delivery/relay.ts'
@@ -22,6 +23,7 @@ export type DispatcherDeps = {
   readonly sweep: MutingSweep
   readonly removedChannels: RemovedChannelTracker
   readonly firstChannelBackfill: FirstChannelBackfill
+  readonly buttons: ButtonService
   readonly observe: (observation: AlertingObservation) => void
   readonly log: (level: LogLevel, sentence: string) => void
 }
@@ -61,6 +63,7 @@ export class Dispatcher {
     this.#steps = [
       ['silences', (tx) => deps.sweep.readSilences(tx)],
       ['inbox', (tx) => this.#inbox.processBatch(tx)],
+      ['buttons', (tx) => deps.buttons.inspect(tx)],
       ['flush', (tx) => this.#flush(tx)],
       ['next-steps', escalateDueNotifications],
       ['expiries', expireDeliveries],
@@ -153,7 +156,10 @@ export class Dispatcher {
       this.#reportInternalError('next-due', error)
     }
     const delayMs = dueMs === undefined ? MAX_SLEEP_MS : dueMs - this.#deps.transactions.nowMs()
-    return Math.max(MIN_SLEEP_MS, Math.min(MAX_SLEEP_MS, delayMs, this.#problems.maxSleepMs))
+    return Math.max(
+      MIN_SLEEP_MS,
+      Math.min(MAX_SLEEP_MS, delayMs, this.#problems.maxSleepMs, this.#deps.buttons.maxSleepMs),
+    )
   }
 
   /** Reports an internal error only once per dispatch step, because it would recur on every iteration. */

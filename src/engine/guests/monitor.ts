@@ -16,7 +16,7 @@ import {
   recordQemuEvent,
 } from '../../core/guests/resets.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
-import type { GuestOrderPreview } from '../../ports/guest-orders.ts'
+import type { GuestOrderPreview, OrderGate } from '../../ports/guest-orders.ts'
 import type { OrderResponse } from '../../ports/updates.ts'
 import { ApplicationChecker } from './applications/checker.ts'
 import { ApplicationRestarts } from './applications/restarts.ts'
@@ -125,8 +125,8 @@ export class GuestMonitor {
     return this.#runInTurn(() => this.#recovery.previewOrder(guest))
   }
 
-  async orderReset(guest: GuestModel, by: string): Promise<OrderResponse> {
-    const response = await this.#runInTurn(() => this.#recovery.runOrder(guest, by))
+  async orderReset(guest: GuestModel, by: string, gate?: OrderGate): Promise<OrderResponse> {
+    const response = await this.#runInTurn(() => this.#recovery.runOrder(guest, by, gate))
     this.guestStates.save()
     return response
   }

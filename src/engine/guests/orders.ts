@@ -20,7 +20,7 @@ import type { Input, State } from '../../core/state/types.ts'
 import type { Actions } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
-import type { GuestOrderPreview, GuestOrderRequest, GuestOrders } from '../../ports/guest-orders.ts'
+import type { GuestOrderPreview, GuestOrderRequest, GuestOrders, OrderGate } from '../../ports/guest-orders.ts'
 import type { OrderResponse } from '../../ports/updates.ts'
 import type { GuestMonitor } from './monitor.ts'
 
@@ -62,7 +62,11 @@ export class GuestOrderService implements GuestOrders {
     return checked.hold === undefined ? { warning: checked.warning } : checked
   }
 
-  async run(order: GuestOrder, request: GuestOrderRequest & { readonly by: string }): Promise<OrderResponse> {
+  async run(
+    order: GuestOrder,
+    request: GuestOrderRequest & { readonly by: string },
+    gate?: OrderGate,
+  ): Promise<OrderResponse> {
     const key = `${request.cluster}/${request.guest}`
     if (this.#busyGuests.has(key))
       return { ok: false, code: 'in-progress', sentence: 'This guest is already being started or resumed.' }
@@ -70,10 +74,18 @@ export class GuestOrderService implements GuestOrders {
     try {
       const checked = await this.#check(order, request)
       if (checked.hold !== undefined) return { ok: false, code: checked.hold.code, sentence: checked.hold.sentence }
+      const refusal = gate?.()
+      if (refusal !== undefined) return failure(refusal.code, refusal.sentence)
       return await this.#send(order, request, checked)
     } finally {
       this.#busyGuests.delete(key)
     }
+  }
+
+  /** Says why a guest is not ready to be started or resumed. */
+  findWarning(guest: GuestModel, model: ClusterModel): string | undefined {
+    const readiness = this.#deps.getReadiness(model.cluster)
+    return readiness && (findUnreadiness(guest, model, readiness) ?? checkMounts(guest, model, readiness))?.sentence
   }
 
   async previewReset(request: GuestOrderRequest): Promise<GuestOrderPreview> {
@@ -160,8 +172,7 @@ export class GuestOrderService implements GuestOrders {
           guest,
           target,
           request: step.action,
-          warning:
-            readiness && (findUnreadiness(guest, model, readiness) ?? checkMounts(guest, model, readiness))?.sentence,
+          warning: this.findWarning(guest, model),
         }
       : { hold: { code: 'token-lacks', sentence } }
   }

@@ -46,7 +46,7 @@ import { failure } from '../../core/result.ts'
 import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
 import type { GuestMonitorState, RecordedReset } from '../../core/state/features/guests.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
-import type { GuestOrderPreview } from '../../ports/guest-orders.ts'
+import type { GuestOrderPreview, OrderGate } from '../../ports/guest-orders.ts'
 import type { OrderResponse } from '../../ports/updates.ts'
 import type { GuestMonitorDeps } from './deps.ts'
 import { runFinalCheck } from './final-check.ts'
@@ -146,7 +146,7 @@ export class GuestRecovery {
     return decision.action === 'hold' ? { hold: describeRefusal(guest, decision.hold) } : {}
   }
 
-  async runOrder(guest: GuestModel, by: string): Promise<OrderResponse> {
+  async runOrder(guest: GuestModel, by: string, gate?: OrderGate): Promise<OrderResponse> {
     const name = formatGuestWithNode(guest)
     const decision = await this.#checkOrder(guest)
     const refuse = (hold: Hold, reset?: RecordedReset) => {
@@ -156,6 +156,8 @@ export class GuestRecovery {
     }
     this.#tracks.report(guest, { code: 'guest-order', sentence: `${by} asked to reset ${name}.` })
     if (decision.action === 'hold') return refuse(decision.hold, decision.reset)
+    const refusal = gate?.()
+    if (refusal !== undefined) return refuse(refusal)
     const before = this.#tracks.getState(guest.id)
     const result = await this.#reset(guest, decision)
     if (result === undefined) return refuse(NOT_RECORDED)

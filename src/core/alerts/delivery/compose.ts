@@ -1,4 +1,4 @@
-import { highestSeverity } from '../../alert-catalog/severity.ts'
+import { highestSeverity, isCriticalOrWorse } from '../../alert-catalog/severity.ts'
 import type { AlertEventKind, Delivery, Incident, TimelineEntry, TimelineKind } from '../../alert-catalog/types.ts'
 import { formatDurationText, formatShortList } from '../../format.ts'
 import { getAlertDescription, getAlertSummary } from '../incidents/incident.ts'
@@ -228,4 +228,9 @@ export function composeTestMessage(
 export function toTestRing(testMessage: Message): Message {
   const title = 'Test ring: no action is needed'
   return { ...testMessage, status: 'firing', severity: 'critical', isNewRing: true, title }
+}
+
+/** Reports whether a message rings if it is sent as a new post. */
+export function isRinging({ severity, status, isSilent }: Message): boolean {
+  return isCriticalOrWorse(severity) && status !== 'resolved' && isSilent !== true
 }

@@ -1,4 +1,5 @@
 import type { AlertEvent, AlertEventKind, AlertSeverity, Incident } from '../../alert-catalog/types.ts'
+import type { FollowUp } from '../../buttons/keys.ts'
 
 /** The event kinds in ascending order of importance. A message reports only the most important event per incident. */
 const KINDS_BY_IMPORTANCE: readonly AlertEventKind[] = [
@@ -124,11 +125,14 @@ export function findMessageToEdit(
  * - `worse`: an alert has become worse, although its severity is the same.
  * - `routine`: a reminder that people get only if they have not heard of its alert for a while.
  */
-export type EventTag = 'ring' | 'late' | 'worse' | 'routine'
+export type EventTag = 'ring' | 'late' | 'worse' | 'routine' | FollowUp
 
 export const tagEvent = (event: AlertEvent, tag: EventTag): AlertEvent => ({ ...event, key: `${tag}:${event.key}` })
 export const hasTag = ({ key }: AlertEvent, tag: EventTag) => key.startsWith(`${tag}:`)
 
 /** Programs follow the alerts themselves, and get no event for which no alert has changed. */
 export const isOnlyForPeople = (event: AlertEvent) =>
-  (['ring', 'late', 'worse'] as const).some((tag) => hasTag(event, tag))
+  (['ring', 'late', 'worse', 'unhelped', 'lasting'] as const).some((tag) => hasTag(event, tag))
+
+export const findFollowUp = (events: readonly AlertEvent[]): FollowUp | undefined =>
+  (['unhelped', 'lasting'] as const).find((tag) => events.some((event) => hasTag(event, tag)))

@@ -1,5 +1,6 @@
 import { highestSeverity, isCriticalOrWorse } from '../../alert-catalog/severity.ts'
 import type { AlertSeverity } from '../../alert-catalog/types.ts'
+import type { FollowUp } from '../../buttons/keys.ts'
 import type { ClosingFacts, NetworkFacts, OpenFacts, PlainFacts } from './facts.ts'
 
 // This file decides how loud each message to a person is. In each list, the first rule that matches wins. A new post
@@ -106,11 +107,16 @@ const PLAIN_RULES = [
 ] as const satisfies readonly Rule<PlainFacts>[]
 
 type RuleName = (typeof OPEN_RULES | typeof CLOSING_RULES | typeof PLAIN_RULES)[number]['name']
-export type Loudness = Level & { readonly reason: RuleName | 'network-may-be-back' }
+export type Loudness = Level & { readonly reason: RuleName | 'network-may-be-back' | FollowUp }
 
 export const rateOpenMessage = (facts: OpenFacts) => applyFirstMatch(OPEN_RULES, facts)
 export const rateClosingMessage = (facts: ClosingFacts) => applyFirstMatch(CLOSING_RULES, facts)
 export const ratePlainMessage = (facts: PlainFacts) => applyFirstMatch(PLAIN_RULES, facts)
+
+/** For a follow-up to the press of a button, in either ring mode. */
+export function rateFollowUp(reason: FollowUp, stated: Stated): Loudness {
+  return { reason, ...(reason === 'unhelped' ? ring(stated) : sound(stated)) }
+}
 
 function applyFirstMatch<Facts>(rules: readonly (Rule<Facts> & { name: RuleName })[], facts: Facts): Loudness {
   const rule = rules.find(({ when }) => when(facts))

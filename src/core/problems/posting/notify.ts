@@ -23,6 +23,7 @@ import {
 } from '../wording/news.ts'
 import type { ProblemText } from '../wording/types.ts'
 import { withoutBriefAbsences } from './absences.ts'
+import { withFollowUp } from './follow-ups.ts'
 import type { NotificationContext, ProblemMessage, ProblemSendOptions } from './types.ts'
 
 // This file decides how to notify a channel about a problem: with a new message, with an edit, or not at all.
@@ -81,7 +82,7 @@ export function followQuietHours(
 function buildOpenMessage(context: NotificationContext): Outgoing | undefined {
   const { record, events, channelRecord, messageEditSupport } = context
   if (context.isHandedOver && events.every(({ kind }) => kind === 'resolved')) return undefined
-  const { text: draft, news, isPost, rings, rate } = context.ringMode.decide(context)
+  const { text: draft, news, isPost, rings, rate } = withFollowUp(context, context.ringMode.decide(context))
   const addendum = isPost ? undefined : findAddendum(context)
   const text = addendum === undefined ? rate(draft, isPost ? 'post' : 'edit') : rate(addendum, 'addendum')
   const ref = channelRecord?.refs.at(-1)

@@ -1,5 +1,7 @@
 import { isCriticalOrWorse, severityRank } from '../../alert-catalog/severity.ts'
 import type { AlertEventKind } from '../../alert-catalog/types.ts'
+import { isRinging } from '../../alerts/delivery/compose.ts'
+import type { Message } from '../../alerts/message.ts'
 import type { AlertPolicy } from '../../alerts/policy.ts'
 import { DAY_MS } from '../../time.ts'
 import { isOverdue } from '../down/records.ts'
@@ -58,6 +60,11 @@ const WHEN_NEEDED: RingMode = {
 
 export function getRingMode({ ringsWhenNeeded }: AlertPolicy): RingMode {
   return ringsWhenNeeded ? WHEN_NEEDED : CRITICAL
+}
+
+/** `isOwnNews` is false for a reminder, an edit and the alerts of other systems. */
+export function markNewRing({ ringsWhenNeeded }: AlertPolicy, message: Message, isOwnNews: boolean): Message {
+  return ringsWhenNeeded && isOwnNews && isRinging(message) ? { ...message, isNewRing: true } : message
 }
 
 function decideBySeverity(context: NotificationContext): PostDecision {

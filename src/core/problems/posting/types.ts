@@ -1,4 +1,5 @@
 import type { AlertEventKind, AlertSeverity } from '../../alert-catalog/types.ts'
+import type { FollowUp } from '../../buttons/keys.ts'
 import type { ChannelRecord, RingReason, RingTopic } from '../grouping/record.ts'
 import type { Situation } from '../grouping/situation.ts'
 import type { MessageForm } from '../loudness/facts.ts'
@@ -22,6 +23,8 @@ export type RoutedAlertEvent = {
 export type NotificationContext = MessageContext & {
   /** The alert events to notify the channel about. Empty if an existing message is only being refreshed. */
   readonly events: readonly RoutedAlertEvent[]
+  /** Set if one of the events follows up on the press of a button. */
+  readonly followUp?: FollowUp
   /** The reasons for which the receivers of this channel have been called. */
   readonly calls: readonly RingReason[]
   readonly channel: string

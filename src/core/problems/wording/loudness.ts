@@ -30,6 +30,8 @@ const REASONS: Readonly<Record<Loudness['reason'], string>> = {
   harmless: 'nothing in it needed you',
   'has-ended': 'what it reports was over',
   'alert-severity': 'its severity is',
+  unhelped: 'the repair that was ordered from the phone had not helped',
+  lasting: 'the problem was still there twelve hours after a button was pressed',
   'network-may-be-back': 'its arrival may have meant that the network was back',
 }
 

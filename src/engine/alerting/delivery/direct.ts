@@ -10,6 +10,7 @@ import { retryBackoffMs } from '../../../core/alerts/delivery/outcome.ts'
 import { newIncident } from '../../../core/alerts/incidents/incident.ts'
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { isDeferredByQuietHours, selectReceivers } from '../../../core/alerts/routing/routing.ts'
+import { markNewRing } from '../../../core/problems/posting/ring-modes.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Message, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import type { AlertingSetup, LogLevel } from '../deps.ts'
@@ -125,7 +126,8 @@ export class DirectDelivery {
       if (isOverdue || !isTrying) this.#notifySteps(update, receiver, nextStep)
     }
     for (const { channel } of targets) {
-      const message = composeDirectMessage(update, setup, wallMs, setup.requiresResend(channel))
+      const composed = composeDirectMessage(update, setup, wallMs, setup.requiresResend(channel))
+      const message = markNewRing(setup.policy, composed, update.source === 'own')
       this.#enqueue({ channel, event, message, onFailure }, 1, 0)
     }
   }

@@ -12,6 +12,7 @@ import {
 import {
   canDeliverAsEdit,
   computeDeliveryPriority,
+  findFollowUp,
   findMessageToEdit,
   hasOnlyUpdateEvents,
   hasTag,
@@ -25,10 +26,11 @@ import { parseJson } from '../../../core/json.ts'
 import { getChannelRecord, type ProblemRecord } from '../../../core/problems/grouping/record.ts'
 import { getBeginMs } from '../../../core/problems/grouping/types.ts'
 import { isHarmlessAlert } from '../../../core/problems/loudness/facts.ts'
-import { ratePlainMessage } from '../../../core/problems/loudness/rules.ts'
+import { rateFollowUp, ratePlainMessage } from '../../../core/problems/loudness/rules.ts'
+import { FOLLOW_UP_SENTENCES } from '../../../core/problems/posting/follow-ups.ts'
 import { holdNetworkRing } from '../../../core/problems/posting/network-ring.ts'
 import { EMPTY_CHANNEL_RECORD, followQuietHours } from '../../../core/problems/posting/notify.ts'
-import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
+import { getRingMode, markNewRing } from '../../../core/problems/posting/ring-modes.ts'
 import { isThinnedReminderDue } from '../../../core/problems/posting/thinning.ts'
 import { formatCommands } from '../../../core/problems/wording/commands.ts'
 import { explainPost } from '../../../core/problems/wording/loudness.ts'
@@ -215,13 +217,14 @@ function prepareProblemMessage(
     ...leadMember.incident.annotations,
     ...(causeName && { runbook_url: buildRunbookLink(causeName) }),
   }
+  const message = composeProblemMessage(
+    delivery,
+    { ...leadMember.incident, annotations },
+    { ...text, ...times, lines, thread, late },
+    tx.setup.senderInfo,
+  )
   return markSending(tx, delivery, {
-    message: composeProblemMessage(
-      delivery,
-      { ...leadMember.incident, annotations },
-      { ...text, ...times, lines, thread, late },
-      tx.setup.senderInfo,
-    ),
+    message: markNewRing(tx.setup.policy, message, sendOptions.how === 'post' && text.reason !== 'still-down'),
     incidents: listCoveredIncidents(
       allEvents,
       members,
@@ -279,8 +282,9 @@ function prepareCatchUp(tx: AlertTransaction, delivery: Delivery, { lead, lines,
     lines: formatLines(tx, lines),
     late: describeDeliveryDelay(lead.delivery, nowMs),
   }
+  const message = composeProblemMessage(delivery, lead.incident, content, tx.setup.senderInfo)
   return markSending(tx, delivery, {
-    message: composeProblemMessage(delivery, lead.incident, content, tx.setup.senderInfo),
+    message: markNewRing(tx.setup.policy, message, lead.incident.source === 'own'),
     incidents: listIncidentIds(stories.flatMap(({ events }) => events)),
     merged,
     endedProblems: stories.flatMap(({ problem }) => problem ?? []),
@@ -325,7 +329,7 @@ function prepareMessage(
     setup.senderInfo,
   )
   return markSending(tx, delivery, {
-    ...(setup.isHumanFacing(channel) ? rateLoneAlerts(tx, delivery, message, notified) : { message }),
+    ...(setup.isHumanFacing(channel) ? rateLoneAlerts(tx, delivery, message, notified, allEvents) : { message }),
     incidents: notified.map(({ incident }) => incident.id),
     merged: [
       ...merged.map((other) => ({
@@ -343,8 +347,12 @@ function rateLoneAlerts(
   delivery: Delivery,
   message: Message,
   notified: readonly NotifiedIncident[],
+  events: readonly AlertEvent[],
 ): Pick<OutgoingMessage, 'message' | 'explanation'> {
-  const loudness = ratePlainMessage({
+  // A follow-up must not quieten other news that has been merged with it.
+  const hasOtherNews = events.some((event) => event.kind !== 'update' && findFollowUp([event]) === undefined)
+  const followUp = message.status === 'firing' && !hasOtherNews ? findFollowUp(events) : undefined
+  const plain = ratePlainMessage({
     mayBeSilent: getRingMode(tx.setup.policy).mayBeSilent,
     severity: message.severity,
     isHarmless: notified.every(({ incident }) =>
@@ -352,8 +360,20 @@ function rateLoneAlerts(
     ),
     isResolved: message.status === 'resolved',
   })
+  const loudness = followUp === undefined ? plain : rateFollowUp(followUp, message)
   const { reason: _, ...level } = loudness
-  return { message: { ...message, ...level }, explanation: explainPost(loudness, message.status, delivery.digest) }
+  const rated = { ...message, ...level, ...(followUp && { late: FOLLOW_UP_SENTENCES[followUp] }) }
+  const isOwnNews = notified.some(
+    ({ incident: { source, severity, status }, event }) =>
+      source === 'own' &&
+      isCriticalOrWorse(severity) &&
+      status !== 'resolved' &&
+      !['reminder', 'update'].includes(event),
+  )
+  return {
+    message: markNewRing(tx.setup.policy, rated, isOwnNews),
+    explanation: explainPost(loudness, message.status, delivery.digest),
+  }
 }
 
 /**

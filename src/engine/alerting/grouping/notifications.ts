@@ -29,6 +29,7 @@ import { toDeadLetter } from '../../../core/alerts/delivery/outcome.ts'
 import { eventKey, markNotified, newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { NO_CHANNEL } from '../../../core/alerts/policy.ts'
+import type { FollowUp } from '../../../core/buttons/keys.ts'
 import { formatDurationText, formatList } from '../../../core/format.ts'
 import { saysNoChannel } from '../../../core/state/released-text.ts'
 import { isKeptQuiet } from '../problems/messages.ts'
@@ -67,15 +68,15 @@ export function openNotifications(
   }
 }
 
-const isRing = (event: AlertEvent) => hasTag(event, 'ring')
-const isCall = (event: AlertEvent) => isRing(event) || hasTag(event, 'late')
+const isRing = (event: AlertEvent) => hasTag(event, 'ring') || hasTag(event, 'unhelped')
+const isCall = (event: AlertEvent) => isRing(event) || hasTag(event, 'late') || hasTag(event, 'lasting')
 
 /** Starts the receiver's chain for a problem's ring, or for its late post. Programs get nothing, because no alert has changed. */
 export function openCall(
   tx: AlertTransaction,
   group: NotificationGroup,
   incident: Incident,
-  tag: 'ring' | 'late',
+  tag: 'ring' | 'late' | FollowUp,
 ): void {
   const event = { incident: incident.id, kind: 'escalated', atMs: tx.nowMs, key: `${group.group}:${tx.nowMs}` } as const
   openNotification(tx, group, [tagEvent(event, tag)], [incident])

@@ -1,7 +1,7 @@
 import { isAlert } from '../../../core/alert-catalog/names.ts'
 import { isCriticalOrWorse } from '../../../core/alert-catalog/severity.ts'
 import type { AlertEvent, AlertSeverity, Incident } from '../../../core/alert-catalog/types.ts'
-import { hasTag } from '../../../core/alerts/delivery/events.ts'
+import { findFollowUp, hasTag } from '../../../core/alerts/delivery/events.ts'
 import { isDeferredByQuietHours, selectReceivers } from '../../../core/alerts/routing/routing.ts'
 import { reportsStoppedGuest } from '../../../core/problems/down/guest-alerts.ts'
 import { formatUtcTime } from '../../../core/problems/dry-run.ts'
@@ -177,6 +177,7 @@ export function buildNextProblemMessage(
       isRoutine: hasTag(event, 'routine'),
       isWorse: hasTag(event, 'worse'),
     })),
+    followUp: findFollowUp(events),
     channelRecord: getChannelRecord(record, channel),
     precedesProgram: precedesProgram(setup, channel),
     hasRungForDisk: site && hasRungForDisk(tx, site, record, members, channel),
@@ -231,7 +232,7 @@ export function hasWaitedForQuietHours(
   return isHeld && !isCriticalOrWorse(severity) && !isHeldByQuietHours(tx, severity)
 }
 
-function isHeldByQuietHours({ setup, nowMs }: AlertTransaction, severity: AlertSeverity): boolean {
+export function isHeldByQuietHours({ setup, nowMs }: AlertTransaction, severity: AlertSeverity): boolean {
   return isDeferredByQuietHours(setup.policy.quietHours, severity, setup.getQuietHoursMinuteOfDay(nowMs))
 }
 

@@ -189,7 +189,7 @@ export function getSiteSnapshot(tx: AlertTransaction): SiteSnapshot | undefined 
   return snapshot
 }
 
-function findIncidentProblem(tx: AlertTransaction, { id, source }: Incident): ProblemRecord | undefined {
+export function findIncidentProblem(tx: AlertTransaction, { id, source }: Incident): ProblemRecord | undefined {
   if (source !== 'own' || tx.setup.site === undefined) return undefined
   return listProblemRecords(tx).find(({ members }) =>
     members.some((member) => member.id === id && member.left !== true),

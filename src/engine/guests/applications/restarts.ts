@@ -24,6 +24,7 @@ import type { ApplicationRestart, RestartEvidence } from '../../../core/state/fe
 import type { ActionResult } from '../../../core/state/features/cluster-actions.ts'
 import type { RecordedReset } from '../../../core/state/features/guests.ts'
 import type { RestartPreview } from '../../../ports/applications.ts'
+import type { OrderGate } from '../../../ports/guest-orders.ts'
 import type { OrderResponse } from '../../../ports/updates.ts'
 import type { GuestMonitorDeps } from '../deps.ts'
 import { runFinalCheck } from '../final-check.ts'
@@ -142,12 +143,16 @@ export class ApplicationRestarts {
 
   /** Runs the final check of an order, and sends nothing. */
   async previewOrder(guest: GuestModel): Promise<RestartPreview> {
-    const { decision, context } = this.#decideOrder(guest, await this.#checkOrder(guest))
+    const { decision } = this.#decideOrder(guest, await this.#checkOrder(guest))
     if ('hold' in decision) return { hold: decision.hold, warnings: [] }
-    return { warnings: listOrderWarnings(this.#tracker.get(guest), context) }
+    return { warnings: this.listWarnings(guest) }
   }
 
-  async runOrder(guest: GuestModel, by: string): Promise<OrderResponse> {
+  listWarnings(guest: GuestModel): readonly string[] {
+    return listOrderWarnings(this.#tracker.get(guest), this.#tracker.getSurroundings())
+  }
+
+  async runOrder(guest: GuestModel, by: string, gate?: OrderGate): Promise<OrderResponse> {
     const name = formatGuestWithNode(guest)
     // Nothing is awaited between the decision and its commit, so no other restart can come in between.
     const { decision, context } = this.#decideOrder(guest, await this.#checkOrder(guest))
@@ -156,6 +161,14 @@ export class ApplicationRestarts {
       const sentence = `${name} cannot be restarted now. ${decision.hold.sentence}`
       this.#vms.report(guest, { code: 'guest-not-restarted', sentence, reset: decision.reset })
       return failure(decision.hold.code, sentence)
+    }
+    const refusal = gate?.()
+    if (refusal !== undefined) {
+      this.#vms.report(guest, {
+        code: 'guest-not-restarted',
+        sentence: `${name} was not restarted. ${refusal.sentence}`,
+      })
+      return failure(refusal.code, refusal.sentence)
     }
     const { record, now } = this.#tracker.get(guest)
     const replaced = record.restart?.stage === 'failed' ? undefined : record.restart

@@ -1,0 +1,63 @@
+import { MINUTE_MS } from '../../../core/time.ts'
+import type { Press, PressReader } from '../../../ports/buttons.ts'
+import type { Clock } from '../../../ports/clock.ts'
+
+type ListenerDeps = {
+  readonly clock: Clock
+  readonly onPress: (press: Press) => void
+  /** Called for the first of a series of failures, and for a final one. */
+  readonly onFailure: (sentence: string, isFinal: boolean) => void
+}
+
+const RETRY_STEP_MS = 5_000
+
+/** Reads the presses of one channel, beside its worker, so that no message waits for it. */
+export class PressListener {
+  readonly reader: PressReader
+  readonly #deps: ListenerDeps
+  #listening: AbortController | undefined
+  #running: Promise<void> = Promise.resolve()
+  #nextReadMs = Number.NEGATIVE_INFINITY
+  #failure: { readonly sentence: string; readonly isFinal?: boolean } | undefined
+
+  constructor(reader: PressReader, deps: ListenerDeps) {
+    this.reader = reader
+    this.#deps = deps
+  }
+
+  get failure() {
+    return this.#failure
+  }
+
+  start(): void {
+    if (this.#listening !== undefined) return
+    this.#listening = new AbortController()
+    const { signal } = this.#listening
+    this.#running = this.#running.then(() => this.#run(signal))
+  }
+
+  stop(): void {
+    this.#listening?.abort()
+    this.#listening = undefined
+    if (!this.#failure?.isFinal) this.#failure = undefined
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const { clock, onPress, onFailure } = this.#deps
+    let failures = 0
+    while (!this.#failure?.isFinal) {
+      await clock.sleep(Math.max(1, this.#nextReadMs - clock.now().monoMs), signal)
+      if (signal.aborted) return
+      this.#nextReadMs = clock.now().monoMs + this.reader.minIntervalMs
+      const result = await this.reader.read(signal)
+      if (result.ok) for (const press of result.presses) onPress(press)
+      if (signal.aborted) return
+      this.#failure = result.ok ? undefined : result
+      failures = result.ok ? 0 : failures + 1
+      if (result.ok) continue
+      if (failures === 1 || result.isFinal) onFailure(result.sentence, result.isFinal === true)
+      const waitMs = Math.max(result.retryAfterMs ?? 0, Math.min(MINUTE_MS, failures * RETRY_STEP_MS))
+      this.#nextReadMs = Math.max(this.#nextReadMs, clock.now().monoMs + waitMs)
+    }
+  }
+}

@@ -1,0 +1,135 @@
+import type { Incident } from '../../../core/alert-catalog/types.ts'
+import { getAlertSummary } from '../../../core/alerts/incidents/incident.ts'
+import { isNewPress, type KeyRecord, mayAnswer, type Remedy } from '../../../core/buttons/keys.ts'
+import type { Hold } from '../../../core/codes.ts'
+import { formatShortList, stripFinalPeriod } from '../../../core/format.ts'
+import { findRestartStage } from '../../../core/guests/remedies.ts'
+import { isApplicationAlert } from '../../../core/problems/grouping/correlation-rules.ts'
+import type { Press, PressReader } from '../../../ports/buttons.ts'
+import type { AlertingSetup, AlertPathDeps } from '../deps.ts'
+import { executeAcknowledge } from '../operator-commands.ts'
+import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from '../transaction-runner.ts'
+import { findLiveKey, hashKey, listFiring, saveKey, useKey } from './keys.ts'
+
+export type PressDeps = Pick<AlertPathDeps, 'log' | 'remedies'> & {
+  readonly transactions: TransactionRunner
+  readonly setup: () => AlertingSetup
+  readonly isLeader: () => boolean
+  readonly closeSignal: AbortSignal
+}
+
+const ALREADY_USED = 'This button has already been used, so nothing more was done.'
+const NOT_SAVED = 'Nothing was done, because the watchdog cannot save its state. Check its disk.'
+const ENDED = 'Nothing was done, because the alert has ended.'
+const NOT_ALLOWED = 'Nothing was done, because this channel may no longer order repairs.'
+
+/** Carries out the presses of all channels, and answers them. */
+export class PressHandler {
+  readonly #deps: PressDeps
+  readonly #busyGuests = new Set<string>()
+
+  constructor(deps: PressDeps) {
+    this.#deps = deps
+  }
+
+  async handle(channel: string, reader: PressReader, press: Press): Promise<void> {
+    const { transactions, isLeader, closeSignal, log } = this.#deps
+    if (closeSignal.aborted || !isLeader()) return
+    const admitted = transactions.run((tx) => admit(tx, channel, press))
+    if (!admitted.ok) return log('warn', `A button was pressed on ${channel}. ${NOT_SAVED}`)
+    const key = admitted.value
+    if (key === undefined) return
+    if (mayAnswer(key)) await press.confirmReceipt(closeSignal)
+    if (closeSignal.aborted) return
+    const by = press.user === undefined ? `Someone on ${channel}` : `${press.user} on ${channel}`
+    const text = await this.#carryOut(key, reader, by)
+    if (!mayAnswer(key)) return
+    const answered = await press.answer(text, closeSignal)
+    if (!answered.ok) log('warn', `Could not answer a press on ${channel}: ${answered.sentence}`)
+  }
+
+  async #carryOut(key: KeyRecord, reader: PressReader, by: string): Promise<string> {
+    const { offer, usedMs } = key
+    if (usedMs !== undefined) return ALREADY_USED
+    if (offer.target === undefined) {
+      const result = this.#deps.transactions.run((tx) => acknowledge(tx, key, by))
+      return result.ok ? result.value : NOT_SAVED
+    }
+    const guest = `${offer.target.cluster}/${offer.target.guest}`
+    if (this.#busyGuests.has(guest)) return 'An earlier press for this guest is still being carried out.'
+    this.#busyGuests.add(guest)
+    try {
+      const privacy = await reader.checkPrivacy(this.#deps.closeSignal)
+      return privacy.ok ? await this.#repair(key, offer, by) : `Nothing was done. ${privacy.sentence}`
+    } finally {
+      this.#busyGuests.delete(guest)
+    }
+  }
+
+  async #repair(key: KeyRecord, remedy: Remedy, by: string): Promise<string> {
+    const { transactions, remedies, closeSignal } = this.#deps
+    const commit = (): Hold | undefined => {
+      if (closeSignal.aborted) return { code: 'stopping', sentence: 'The watchdog is stopping.' }
+      const result = transactions.run((tx) => commitRemedy(tx, key, by))
+      const sentence = result.ok ? result.value : NOT_SAVED
+      return sentence === undefined ? undefined : { code: 'button', sentence }
+    }
+    const response = await remedies?.()?.run(remedy, by, commit)
+    if (response === undefined) return 'Nothing was done, because no Proxmox cluster is configured.'
+    if (!response.ok && response.code !== 'unclear' && !closeSignal.aborted)
+      transactions.run((tx) => recordFailure(tx, key))
+    return response.sentence
+  }
+}
+
+/** Stores a press before it is judged, so that it cannot run when it is read again. Returns its key as it was before. */
+function admit(tx: AlertTransaction, channel: string, press: Press): KeyRecord | undefined {
+  const key = findLiveKey(tx, hashKey(press.key))
+  if (key?.channel !== channel || !tx.setup.channel(channel)?.buttons || !isNewPress(key, press)) return undefined
+  saveKey(tx, { ...key, pressIds: [...key.pressIds, press.id] })
+  return key
+}
+
+function findRefusal(tx: AlertTransaction, { hash }: KeyRecord): string | undefined {
+  const key = findLiveKey(tx, hash)
+  if (key === undefined) return ENDED
+  return key.usedMs === undefined ? undefined : ALREADY_USED
+}
+
+/** Uses up the key of a remedy that has passed all its checks, or says why it must not run. */
+function commitRemedy(tx: AlertTransaction, key: KeyRecord, by: string): string | undefined {
+  const refusal = tx.setup.channel(key.channel)?.buttons === 'repair' ? findRefusal(tx, key) : NOT_ALLOWED
+  if (refusal !== undefined) return refusal
+  useKey(tx, key)
+  const ids = listFiring(tx, key.offer.incidents).map(({ id }) => id)
+  addTimelineEntries(tx, ids, [{ kind: 'note', sentence: `${by} asked to ${key.offer.order} the guest.` }])
+  return undefined
+}
+
+function recordFailure(tx: AlertTransaction, { hash }: KeyRecord): void {
+  const key = findLiveKey(tx, hash)
+  if (key?.usedMs !== undefined) saveKey(tx, { ...key, hasFailed: true })
+}
+
+/** As on the page, a restart is cancelled by acknowledging its announcement. */
+function acknowledge(tx: AlertTransaction, key: KeyRecord, by: string): string {
+  const refusal = findRefusal(tx, key)
+  if (refusal !== undefined) return refusal
+  const incidents = listFiring(tx, key.offer.incidents)
+  const state = tx.setup.site?.().state
+  const stages = incidents.filter(isAboutApplication).map((incident) => state && findRestartStage(state, incident))
+  if (incidents.every(({ acknowledged }) => acknowledged !== undefined))
+    return `${incidents[0]?.acknowledged?.by} has already acknowledged this, so its reminders have stopped.`
+  const isCancellation = key.offer.order === 'cancel-restart'
+  if (isCancellation && !stages.includes('announced')) return 'It is too late to cancel the restart.'
+  useKey(tx, key)
+  for (const { id } of incidents) executeAcknowledge(tx, id, by, '')
+  if (isCancellation) return 'The restart has been cancelled for this outage, and its reminders have stopped.'
+  const summaries = formatShortList(incidents.map((incident) => `“${stripFinalPeriod(getAlertSummary(incident))}”`))
+  const stopped = `Acknowledged. Reminders and escalation have stopped for ${summaries}.`
+  if (stages.length === 0) return stopped
+  if (stages.includes('sent')) return `${stopped} The restart that has begun goes on.`
+  return `${stopped} The watchdog will not restart the guest by itself in this outage.`
+}
+
+const isAboutApplication = ({ source, labels }: Incident) => source === 'own' && isApplicationAlert(labels.alertname)

@@ -1,0 +1,173 @@
+import { randomBytes } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import type { Incident } from '../../../core/alert-catalog/types.ts'
+import { isRinging, type ReportContent } from '../../../core/alerts/delivery/compose.ts'
+import { BUTTON_LABELS, type Offer } from '../../../core/buttons/keys.ts'
+import { chooseOffers, type OfferContext } from '../../../core/buttons/offers.ts'
+import { isUrgentRole } from '../../../core/problems/grouping/members.ts'
+import type { Button, PressReader } from '../../../ports/buttons.ts'
+import type { Clock } from '../../../ports/clock.ts'
+import type { OutgoingMessage } from '../delivery/prepare.ts'
+import { listReceivers } from '../problems/messages.ts'
+import { getProblemRecord } from '../problems/records.ts'
+import type { AlertTransaction } from '../transaction-runner.ts'
+import { followPress } from './follow-ups.ts'
+import { hashKey, listFiring, listKeys, pruneKeys, saveKey } from './keys.ts'
+import { PressListener } from './listener.ts'
+import { type PressDeps, PressHandler } from './presses.ts'
+
+type ButtonServiceDeps = PressDeps & {
+  readonly clock: Clock
+  readonly wakeDispatcher: () => void
+  readonly sendNotice: (channel: string, content: ReportContent) => void
+}
+
+const KEY_BYTES = 16
+const INSPECT_EVERY_MS = 5_000
+
+/** Gives messages their buttons, and listens on each channel for as long as it has a live key. */
+export class ButtonService {
+  readonly #deps: ButtonServiceDeps
+  readonly #presses: PressHandler
+  readonly #listeners = new Map<string, PressListener>()
+  /** The keys that this process has made, by their hashes, so that an edit or a retry needs no new one. */
+  readonly #plainKeys = new Map<string, string>()
+  #mayHaveKeys = true
+
+  constructor(deps: ButtonServiceDeps) {
+    this.#deps = deps
+    this.#presses = new PressHandler(deps)
+    deps.closeSignal.addEventListener('abort', () => this.#listenOn(new Set()))
+  }
+
+  /** The maximum time that the dispatcher may sleep before it calls `inspect` again. */
+  get maxSleepMs(): number {
+    return this.#mayHaveKeys ? INSPECT_EVERY_MS : Number.POSITIVE_INFINITY
+  }
+
+  getFailure(channel: string): PressListener['failure'] {
+    const listener = this.#listeners.get(channel)
+    return listener?.reader === this.#findReader(channel) ? listener?.failure : undefined
+  }
+
+  /** Returns the buttons of a message, whose keys are then stored. Whatever goes wrong, the message leaves without them. */
+  issue(channel: string, outgoing: OutgoingMessage): readonly Button[] {
+    const { transactions, isLeader, setup } = this.#deps
+    if (this.#findReader(channel) === undefined || !isLeader() || this.getFailure(channel)?.isFinal) return []
+    const isWithdrawal = outgoing.update === true && setup().getEditSupport(channel) !== true
+    if (isWithdrawal || outgoing.message.status === 'resolved') return []
+    try {
+      const result = transactions.run((tx) => this.#issue(tx, channel, outgoing))
+      return result.ok ? result.value : []
+    } catch (error) {
+      this.#reportInternalError(channel, error)
+      return []
+    }
+  }
+
+  inspect(tx: AlertTransaction): false {
+    if (!this.#mayHaveKeys) return false
+    const keys = pruneKeys(tx)
+    for (const key of keys) followPress(tx, key)
+    tx.afterCommit(() => {
+      const { isLeader, closeSignal } = this.#deps
+      const hashes = new Set(keys.map(({ hash }) => hash))
+      for (const hash of this.#plainKeys.keys()) if (!hashes.has(hash)) this.#plainKeys.delete(hash)
+      this.#mayHaveKeys = keys.length > 0
+      this.#listenOn(new Set(isLeader() && !closeSignal.aborted ? keys.map(({ channel }) => channel) : []))
+    })
+    return false
+  }
+
+  #issue(tx: AlertTransaction, channel: string, outgoing: OutgoingMessage): readonly Button[] {
+    const isRing = isRinging(outgoing.message) && outgoing.update !== true
+    const mayRepair = tx.setup.channel(channel)?.buttons === 'repair'
+    const keys = listKeys(tx)
+    const offers = chooseOffers({
+      ...{ channel, isRing, keys },
+      ...loadSubjects(tx, channel, outgoing),
+      site: tx.setup.site?.(),
+      isEdit: outgoing.edit !== undefined,
+      mayOffer: (remedy) => mayRepair && this.#deps.remedies?.()?.mayOffer(remedy) === true,
+    })
+    // A new ring must not inherit a key that has spent some of its answers.
+    const reusable = keys.filter(
+      (key) => key.channel === channel && key.usedMs === undefined && (!isRing || key.pressIds.length === 0),
+    )
+    return offers.map((offer) => {
+      const earlier = reusable.findLast((key) => isDeepStrictEqual(key.offer, offer))
+      const key = (earlier && this.#plainKeys.get(earlier.hash)) ?? this.#makeKey(tx, channel, offer)
+      return { label: BUTTON_LABELS[offer.order], key }
+    })
+  }
+
+  #makeKey(tx: AlertTransaction, channel: string, offer: Offer): string {
+    const key = randomBytes(KEY_BYTES).toString('hex')
+    const hash = hashKey(key)
+    saveKey(tx, { hash, channel, offer, madeMs: tx.nowMs, pressIds: [] })
+    tx.afterCommit(() => {
+      this.#plainKeys.set(hash, key)
+      this.#mayHaveKeys = true
+      this.#deps.wakeDispatcher()
+    })
+    return key
+  }
+
+  #findReader(channel: string): PressReader | undefined {
+    const setup = this.#deps.setup()
+    return setup.channel(channel)?.buttons && setup.notifier(channel)?.presses
+  }
+
+  #listenOn(channels: ReadonlySet<string>): void {
+    for (const [channel, listener] of this.#listeners) {
+      const isReplaced = listener.reader !== this.#findReader(channel)
+      if (isReplaced || !channels.has(channel)) listener.stop()
+      if (isReplaced) this.#listeners.delete(channel)
+    }
+    for (const channel of channels) {
+      const reader = this.#findReader(channel)
+      if (reader === undefined) continue
+      const listener = this.#listeners.get(channel) ?? this.#createListener(channel, reader)
+      this.#listeners.set(channel, listener)
+      listener.start()
+    }
+  }
+
+  #createListener(channel: string, reader: PressReader): PressListener {
+    const { clock, log, sendNotice } = this.#deps
+    return new PressListener(reader, {
+      clock,
+      onPress: (press) =>
+        void this.#presses.handle(channel, reader, press).catch((error) => this.#reportInternalError(channel, error)),
+      onFailure: (sentence, isFinal) => {
+        const title = `The buttons on ${channel} do not work`
+        log('warn', `${title}: ${sentence}`)
+        const lines = [sentence, 'Messages still arrive, but have no buttons until you reload or restart the watchdog.']
+        if (isFinal) sendNotice(channel, { id: `buttons${Math.round(clock.now().wallMs)}`, title, lines })
+      },
+    })
+  }
+
+  #reportInternalError(channel: string, error: unknown): void {
+    const details = error instanceof Error ? error.stack : String(error)
+    this.#deps.log('error', `Internal error in the buttons of ${channel}: ${details}`)
+  }
+}
+
+/** The message about a problem names only one incident. A button must not cover those that its channel does not get. */
+function loadSubjects(
+  tx: AlertTransaction,
+  channel: string,
+  { message, problem }: OutgoingMessage,
+): Pick<OfferContext, 'incidents' | 'leads'> {
+  const namedIds = message.alerts.map(({ incident }) => incident)
+  const members = (problem && getProblemRecord(tx, problem.key)?.members) ?? []
+  const otherIds = members.flatMap(({ id, left }) => (left || namedIds.includes(id) ? [] : id))
+  const isShown = (incident: Incident) =>
+    incident.muted?.by !== 'silence' &&
+    listReceivers(tx, incident, true).some((name) => tx.setup.receiver(name)?.chain.flat().includes(channel))
+  const named = listFiring(tx, namedIds)
+  const others = listFiring(tx, otherIds).filter(isShown)
+  const urgent = others.filter(({ id }) => members.some((member) => member.id === id && isUrgentRole(member)))
+  return { incidents: [...named, ...others], leads: [...named, ...urgent] }
+}

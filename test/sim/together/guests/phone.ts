@@ -1,0 +1,81 @@
+import { lookUpDriver, REGISTRIES } from '../../../../src/app/registry.ts'
+import { isRinging } from '../../../../src/core/alerts/delivery/compose.ts'
+import { plainText } from '../../../../src/drivers/channels/format.ts'
+import type { PressReader } from '../../../../src/ports/buttons.ts'
+import type { SendRequest } from '../../../../src/ports/notifier.ts'
+import type { Site } from '../site.ts'
+
+/** A channel with buttons, and its owner's thumb. Like ntfy, it gives each new reader all earlier presses again. */
+export class Phone {
+  readonly requests: SendRequest[] = []
+  readonly answers: string[] = []
+  reads = 0
+  readFailure: { sentence: string; isFinal?: boolean } | undefined
+  isPrivate = true
+  readonly #site: Site
+  readonly #presses: { id: string; key: string; atMs: number }[] = []
+
+  constructor(site: Site, type: 'ntfy' | 'telegram') {
+    this.#site = site
+    site.watchdog.replace(lookUpDriver(REGISTRIES.channels, type), 'create', async (name) => ({
+      ...{ name, type, edits: type === 'telegram' || 'end' },
+      presses: this.#createReader(type === 'telegram' ? 'anna' : undefined),
+      send: async (request) => {
+        this.requests.push(request)
+        return { ok: true, ref: (request.isSilentEdit && request.edit) || String(this.requests.length) }
+      },
+      close: async () => {},
+    }))
+  }
+
+  get posts() {
+    const posts = this.requests.filter(({ isSilentEdit }) => !isSilentEdit)
+    return posts.map(({ message, buttons = [] }) => ({
+      ...message,
+      text: `${message.title}\n${plainText(message)}`,
+      labels: buttons.map(({ label }) => label),
+    }))
+  }
+
+  get rings() {
+    return this.posts.filter(isRinging)
+  }
+
+  get buttons() {
+    return this.requests.flatMap(({ buttons = [] }) => buttons)
+  }
+
+  /** Presses the newest button with this label. */
+  press(label: string, agoMs = 0): void {
+    const button = this.buttons.findLast((each) => each.label === label)
+    if (button === undefined) throw new Error(`No message has the button “${label}”.`)
+    this.send(button.key, agoMs)
+  }
+
+  send(key: string, agoMs = 0): void {
+    this.#presses.push({ id: String(this.#presses.length), key, atMs: this.#site.time.nowMs - agoMs })
+  }
+
+  #createReader(user: string | undefined): PressReader {
+    let seen = 0
+    const answer = async (text: string) => {
+      this.answers.push(text)
+      return { ok: true } as const
+    }
+    return {
+      minIntervalMs: 5_000,
+      checkPrivacy: async () => (this.isPrivate ? { ok: true } : { ok: false, sentence: 'Anyone can read the topic.' }),
+      read: async () => {
+        this.reads += 1
+        if (this.readFailure) return { ok: false, ...this.readFailure }
+        const presses = this.#presses.slice(seen).map(({ id, key, atMs }) => ({
+          ...{ id, key, user, answer },
+          ageMs: this.#site.time.nowMs - atMs,
+          confirmReceipt: async () => {},
+        }))
+        seen = this.#presses.length
+        return { ok: true, presses }
+      },
+    }
+  }
+}
