@@ -314,6 +314,10 @@ export const alertingSummarySchema = z.object({
     .array(z.object({ channel: z.string(), server: z.string(), since: pastTimeSchema }))
     .optional()
     .describe('failing servers in channels that still have at least one working server'),
+  failingButtons: z
+    .array(z.object({ channel: z.string(), sentence: z.string() }))
+    .optional()
+    .describe('channels on which the presses of buttons cannot be read'),
   drill: z
     .object({ started: pastTimeSchema, ok: z.boolean() })
     .optional()

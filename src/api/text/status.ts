@@ -1,3 +1,4 @@
+import { stripFinalPeriod } from '../../core/format.ts'
 import type { AlertingSummary } from '../alerts.ts'
 import type { Problem } from '../problems.ts'
 import type { Host, Status } from '../status.ts'
@@ -93,7 +94,8 @@ export function hostSortRank(host: Host, warnings: readonly string[] = []): numb
   return host.verdict === 'up' && needsAttention ? 3 : VERDICT_SORT_ORDER[host.verdict]
 }
 
-export function listDeliveryProblems({ channels, failing, away = [], queued, dead, drill }: AlertingSummary): string[] {
+export function listDeliveryProblems(summary: AlertingSummary): string[] {
+  const { channels, failing, away = [], failingButtons = [], queued, dead, drill } = summary
   return [
     ...(channels === 0 ? ['no notification channel is configured'] : []),
     ...failing.map(
@@ -102,6 +104,9 @@ export function listDeliveryProblems({ channels, failing, away = [], queued, dea
     ...away.map(
       ({ channel, server, since }) =>
         `server ${server} of channel ${channel} has been unreachable for ${formatDurationText(since.agoMs)}`,
+    ),
+    ...failingButtons.map(
+      ({ channel, sentence }) => `the buttons of channel ${channel} do not work (${stripFinalPeriod(sentence)})`,
     ),
     ...(queued === 0 || failing.length === 0
       ? []

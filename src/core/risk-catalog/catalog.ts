@@ -325,6 +325,7 @@ export const RISK_CATALOG = {
       remedy: 'Add each unused channel to a `chain` under `alerts.receivers`, or remove it.',
     },
     'channel-url': { severity: 'warning', remedy: 'Correct its URL; docs/configuration.md lists the formats.' },
+    'channel-buttons': { severity: 'warning', remedy: 'Correct the channel’s settings, or remove its `buttons`.' },
     'name-server-on-cluster': {
       severity: 'warning',
       title: 'The name server runs on the cluster',

@@ -6,13 +6,14 @@ import type { Incident } from '../../core/alert-catalog/types.ts'
 import { indexGuestsById } from '../../core/cluster/guest-state.ts'
 import { formatGuestName } from '../../core/format.ts'
 import { formatApplication, getApplicationId } from '../../core/guests/applications/ports.ts'
+import { chooseGuestRemedy, isCancellable } from '../../core/guests/remedies.ts'
 import { isApplicationAlert } from '../../core/problems/grouping/correlation-rules.ts'
 import { getEffectiveMode } from '../../core/state/initial.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { GuestOrderRequest } from '../../ports/guest-orders.ts'
 import { buildApplicationsView } from '../views/applications.ts'
-import { findClusterByName } from '../views/cluster-models.ts'
+import { findClusterByName, getGuestRuns } from '../views/cluster-models.ts'
 import { previewDownAfter } from './down-after.ts'
 import { findGuests } from './guests.ts'
 import type { PreviewDetails } from './preview-order.ts'
@@ -32,7 +33,7 @@ export function findApplicationRemedy(state: State, incident: Incident): AlertRo
   const { alertname, cluster = '', guest = '', vmid, application: id } = incident.labels
   const record = findRecord(state, incident)
   if (isAlert(alertname, 'PveApplicationRestart')) {
-    const isPending = record?.restart?.stage === 'announced' && incident.acknowledged === undefined
+    const isPending = isCancellable(state, incident)
     return isPending ? { order: 'cancel-restart', id: incident.id, name: `${cluster}/${guest}` } : undefined
   }
   const application = record?.applications.find((each) => each.id === id && !each.isIgnored)
@@ -43,11 +44,11 @@ export function findApplicationRemedy(state: State, incident: Incident): AlertRo
 
 export function findRestartOffer(daemon: Daemon, incident: Incident): RestartAction | undefined {
   const { cluster = '', guest: id = '' } = incident.labels
-  const record = findRecord(daemon.state(), incident)
-  if (record === undefined || record.down.length === 0 || record.restart?.stage === 'sent') return undefined
+  if (findRecord(daemon.state(), incident) === undefined) return undefined
   const model = findClusterByName(daemon, cluster)?.model
   const guest = model && indexGuestsById(model.guests).get(id)
-  return guest?.running ? { order: 'restart-guest', cluster, guest: id, name: formatGuestName(guest) } : undefined
+  if (!guest || chooseGuestRemedy(guest, model, daemon.state(), getGuestRuns(model)) !== 'restart') return undefined
+  return { order: 'restart-guest', cluster, guest: id, name: formatGuestName(guest) }
 }
 
 export async function previewRestart(daemon: Daemon, request: GuestOrderRequest): Promise<PreviewDetails> {

@@ -5,6 +5,7 @@ import type { Task } from '../../core/cluster/types.ts'
 import { formatCount, formatDurationText, formatGuestName, stripFinalPeriod } from '../../core/format.ts'
 import { predictComeback } from '../../core/guests/comeback.ts'
 import { ORDERED_BOOT_MS } from '../../core/guests/recover.ts'
+import { findPauseWarning } from '../../core/guests/remedies.ts'
 import { getEffectiveMode } from '../../core/state/initial.ts'
 import { createGuestEventFilter } from '../../core/state/released-text.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
@@ -129,11 +130,10 @@ export async function previewGuestAction(daemon: Daemon, action: Omit<GuestActio
   const guest = findClusterByName(daemon, action.cluster)?.model.guests.find(({ id }) => id === action.guest)
   const refused = refusal && { code: refusal.code, sentence: refusal.sentence }
   if (guest === undefined) return { will: [], refused }
-  const pauseWarning = guest.row.status === 'paused' ? 'Someone may have paused this VM on purpose.' : undefined
   const effect = isStart ? 'will be started' : 'will be resumed'
   return {
     will: [`${formatGuestName(guest)} ${effect} on ${guest.node}.`],
-    against: [pauseWarning, warning].filter((text) => text !== undefined),
+    against: [findPauseWarning(guest), warning].filter((text) => text !== undefined),
     refused,
     facts: [guest.name, guest.node, guest.row.status],
   }

@@ -135,6 +135,9 @@ export function toAlertingSummary(status: AlertingStatus, now: Instant): Alertin
         : [{ channel, server: name, since: pastTimeFromWallMs(unreachableSinceMs, now) }],
     ),
   )
+  const failingButtons = status.channels.flatMap(({ channel, buttonFailure: sentence }) =>
+    sentence === undefined ? [] : [{ channel, sentence }],
+  )
   const sum = (getCount: (channel: ChannelStatus) => number) =>
     status.channels.reduce((total, channel) => total + getCount(channel), 0)
   return {
@@ -148,6 +151,7 @@ export function toAlertingSummary(status: AlertingStatus, now: Instant): Alertin
       failingSinceMs === undefined ? [] : [{ channel, since: pastTimeFromWallMs(failingSinceMs, now) }],
     ),
     away: unreachableServers.length === 0 ? undefined : unreachableServers,
+    failingButtons: failingButtons.length === 0 ? undefined : failingButtons,
     drill: mapDefined(status.drill, ({ startedMs, ok }) => ({ started: pastTimeFromWallMs(startedMs, now), ok })),
   }
 }

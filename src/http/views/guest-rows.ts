@@ -55,7 +55,8 @@ export function buildGuestRows(daemon: Daemon, model: ClusterModel, guests: read
 
 /** Returns the action that the page offers for a guest, if any. */
 export function getGuestAction(guest: GuestModel, model: ClusterModel, state: State): GuestAction | undefined {
-  const mayReset = guest.running && isResetOffered(state, `${model.cluster}/${guest.id}`, model.at)
-  const order = findApplicableGuestOrder(guest, getGuestRuns(model)) ?? (mayReset ? 'reset' : undefined)
-  return order && { order: `${order}-guest`, cluster: model.cluster, guest: guest.id, name: formatGuestName(guest) }
+  const order = chooseGuestRemedy(guest, model, state, getGuestRuns(model))
+  // A restart is offered with the alerts of the guest's applications.
+  if (order === undefined || order === 'restart') return undefined
+  return { order: `${order}-guest`, cluster: model.cluster, guest: guest.id, name: formatGuestName(guest) }
 }

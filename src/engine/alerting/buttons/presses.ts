@@ -41,7 +41,7 @@ export class PressHandler {
     if (key === undefined) return
     if (mayAnswer(key)) await press.confirmReceipt(closeSignal)
     if (closeSignal.aborted) return
-    const by = press.user === undefined ? `Someone on ${channel}` : `${press.user} on ${channel}`
+    const by = press.user === undefined ? `Someone on ${channel}` : `User ${press.user} on ${channel}`
     const text = await this.#carryOut(key, reader, by)
     if (!mayAnswer(key)) return
     const answered = await press.answer(text, closeSignal)

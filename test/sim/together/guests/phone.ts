@@ -19,7 +19,7 @@ export class Phone {
     this.#site = site
     site.watchdog.replace(lookUpDriver(REGISTRIES.channels, type), 'create', async (name) => ({
       ...{ name, type, edits: type === 'telegram' || 'end' },
-      presses: this.#createReader(type === 'telegram' ? 'anna' : undefined),
+      presses: this.#createReader(type === 'telegram' ? '42' : undefined),
       send: async (request) => {
         this.requests.push(request)
         return { ok: true, ref: (request.isSilentEdit && request.edit) || String(this.requests.length) }
