@@ -1,3 +1,4 @@
+import type { FollowUp } from '../alerts/delivery/events.ts'
 import type { GuestRemedy } from '../guests/remedies.ts'
 import { isRecord } from '../json.ts'
 import { MINUTE_MS } from '../time.ts'
@@ -18,9 +19,6 @@ export type Offer = { readonly incidents: readonly number[] } & (
   | Remedy
   | { readonly order: 'acknowledge' | 'cancel-restart'; readonly target?: undefined }
 )
-
-/** `unhelped` is the ring after a remedy that has not helped, and `lasting` the post about what is still down much later. */
-export type FollowUp = 'unhelped' | 'lasting'
 
 export type KeyRecord = {
   readonly hash: string

@@ -1,5 +1,4 @@
 import type { AlertEvent, AlertEventKind, AlertSeverity, Incident } from '../../alert-catalog/types.ts'
-import type { FollowUp } from '../../buttons/keys.ts'
 
 /** The event kinds in ascending order of importance. A message reports only the most important event per incident. */
 const KINDS_BY_IMPORTANCE: readonly AlertEventKind[] = [
@@ -133,6 +132,9 @@ export const hasTag = ({ key }: AlertEvent, tag: EventTag) => key.startsWith(`${
 /** Programs follow the alerts themselves, and get no event for which no alert has changed. */
 export const isOnlyForPeople = (event: AlertEvent) =>
   (['ring', 'late', 'worse', 'unhelped', 'lasting'] as const).some((tag) => hasTag(event, tag))
+
+/** `unhelped` is the ring after a remedy that has not helped, and `lasting` the post about what is still down much later. */
+export type FollowUp = 'unhelped' | 'lasting'
 
 export const findFollowUp = (events: readonly AlertEvent[]): FollowUp | undefined =>
   (['unhelped', 'lasting'] as const).find((tag) => events.some((event) => hasTag(event, tag)))

@@ -1,6 +1,6 @@
 import { highestSeverity, isCriticalOrWorse } from '../../alert-catalog/severity.ts'
 import type { AlertSeverity } from '../../alert-catalog/types.ts'
-import type { FollowUp } from '../../buttons/keys.ts'
+import type { FollowUp } from '../../alerts/delivery/events.ts'
 import type { ClosingFacts, NetworkFacts, OpenFacts, PlainFacts } from './facts.ts'
 
 // This file decides how loud each message to a person is. In each list, the first rule that matches wins. A new post

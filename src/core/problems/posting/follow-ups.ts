@@ -1,4 +1,4 @@
-import type { FollowUp } from '../../buttons/keys.ts'
+import type { FollowUp } from '../../alerts/delivery/events.ts'
 import { rateFollowUp } from '../loudness/rules.ts'
 import type { NotificationContext, PostDecision } from './types.ts'
 

@@ -1,5 +1,5 @@
 import type { AlertEventKind, AlertSeverity } from '../../alert-catalog/types.ts'
-import type { FollowUp } from '../../buttons/keys.ts'
+import type { FollowUp } from '../../alerts/delivery/events.ts'
 import type { ChannelRecord, RingReason, RingTopic } from '../grouping/record.ts'
 import type { Situation } from '../grouping/situation.ts'
 import type { MessageForm } from '../loudness/facts.ts'

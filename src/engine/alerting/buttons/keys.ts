@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { Incident } from '../../../core/alert-catalog/types.ts'
-import { type FollowUp, isKeyRecord, isUsedUpBy, type KeyRecord } from '../../../core/buttons/keys.ts'
+import type { FollowUp } from '../../../core/alerts/delivery/events.ts'
+import { isKeyRecord, isUsedUpBy, type KeyRecord } from '../../../core/buttons/keys.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
 
 // This file stores the hashes of the keys that buttons carry.

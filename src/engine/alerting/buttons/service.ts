@@ -23,7 +23,7 @@ type ButtonServiceDeps = PressDeps & {
 }
 
 const KEY_BYTES = 16
-const INSPECT_EVERY_MS = 5_000
+const INSPECT_EVERY_MS = 30_000
 
 /** Gives messages their buttons, and listens on each channel for as long as it has a live key. */
 export class ButtonService {

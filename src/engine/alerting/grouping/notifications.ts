@@ -18,6 +18,7 @@ import {
 import {
   chunkEventsByIncident,
   computeDeliveryPriority,
+  type FollowUp,
   hasTag,
   isEventRelevant,
   isOnlyForPeople,
@@ -29,7 +30,6 @@ import { toDeadLetter } from '../../../core/alerts/delivery/outcome.ts'
 import { eventKey, markNotified, newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { NO_CHANNEL } from '../../../core/alerts/policy.ts'
-import type { FollowUp } from '../../../core/buttons/keys.ts'
 import { formatDurationText, formatList } from '../../../core/format.ts'
 import { saysNoChannel } from '../../../core/state/released-text.ts'
 import { isKeptQuiet } from '../problems/messages.ts'

@@ -1,0 +1,111 @@
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { fakeSendFailure } from '../../../../test/support/engine/alert-channel.ts'
+import { AlertHarness } from '../../../../test/support/engine/alert-harness.ts'
+import { alertUpdate, channelPolicy, HOUR, MINUTE } from '../../../../test/support/engine/alert-samples.ts'
+import type { AlertPolicy } from '../../../core/alerts/policy.ts'
+import type { Press } from '../../../ports/buttons.ts'
+
+async function open(policy: Partial<AlertPolicy> = {}) {
+  const role = { isLeader: true }
+  const channels = [{ ...channelPolicy('chat'), buttons: 'acknowledge' } as const]
+  const bench = new AlertHarness({ policy: { channels, ...policy }, isLeader: () => role.isLeader })
+  const waiting: Press[] = []
+  const read = vi.fn(async () => ({ ok: true, presses: waiting.splice(0) }))
+  const answer = vi.fn(async () => ({ ok: true }) as const)
+  const chat = Object.assign(bench.channel('chat'), { presses: { minIntervalMs: MINUTE, read } })
+  const getKey = () => chat.requests[0]?.buttons?.[0]?.key ?? ''
+  async function press(id: string, key = getKey()) {
+    waiting.push({ id, key, ageMs: 0, answer, confirmReceipt: async () => {} })
+    await bench.advance(MINUTE)
+  }
+  await bench.start()
+  onTestFinished(() => bench.stop())
+  return { bench, chat, role, read, answer, press, getKey, ring: () => bench.submitAlerts(alertUpdate('HostDown')) }
+}
+
+test('a key of 128 bits is stored as a hash before its message leaves, and a retry has the same', async () => {
+  const { bench, chat, ring, getKey } = await open()
+  let stored = ''
+  chat.respond = () => {
+    stored ||= JSON.stringify(bench.store.transact((rows) => rows.listRecords('button')))
+    return fakeSendFailure('timeout', { progress: '1' })
+  }
+  await ring()
+  await bench.advance(MINUTE)
+  expect(getKey()).toMatch(/^[0-9a-f]{32}$/)
+  expect(stored).toContain('acknowledge')
+  expect(JSON.stringify([stored, bench.logMessages, bench.path.deliveries({ limit: 9 })])).not.toContain(getKey())
+  expect(chat.requests[1]?.buttons).toEqual(chat.requests[0]?.buttons)
+})
+
+test('a ring leaves without buttons if their keys cannot be stored', async () => {
+  const { bench, chat, role, ring } = await open()
+  // The role is read between the claim of the delivery and the write of its keys.
+  Object.defineProperty(role, 'isLeader', { get: () => Object.assign(bench.store, { isFull: true }).isFull })
+  await ring()
+  expect(chat.requests.map(({ buttons }) => buttons)).toEqual([undefined])
+})
+
+test('a key is answered three times, and an unknown one never', async () => {
+  const { answer, press, ring } = await open()
+  await ring()
+  await press('stranger', '0'.repeat(32))
+  expect(answer).not.toHaveBeenCalled()
+  for (const id of 'abcde') await press(id)
+  expect(answer).toHaveBeenCalledTimes(3)
+})
+
+test('a key does not acknowledge the next incident of its alert', async () => {
+  const { bench, press, ring } = await open()
+  await ring()
+  await bench.submitAlerts(alertUpdate('HostDown', { status: 'resolved' }))
+  await bench.submitAlerts(alertUpdate('HostDown', { startsMs: bench.wallMs }))
+  await press('a')
+  const { status, acknowledged } = bench.incident('HostDown')
+  expect([status, acknowledged]).toEqual(['firing', undefined])
+})
+
+test('a former leader neither listens nor offers buttons', async () => {
+  const { bench, chat, role, read, press, ring } = await open()
+  await ring()
+  await bench.advance(1_000)
+  role.isLeader = false
+  await press('a')
+  await bench.submitAlerts(alertUpdate('Other'))
+  expect(read).toHaveBeenCalledTimes(1)
+  expect(chat.requests[1]).not.toHaveProperty('buttons')
+})
+
+test('a warning has no buttons, and neither has a ring on a channel without the setting', async () => {
+  const warned = await open()
+  await warned.bench.submitAlerts(alertUpdate('DiskFull', { severity: 'warning' }))
+  const plain = await open({ channels: [channelPolicy('chat')] })
+  await plain.ring()
+  for (const { chat } of [warned, plain]) expect(chat.requests[0]).not.toHaveProperty('buttons')
+})
+
+test('the post twelve hours after a press waits for the end of quiet hours, and does not ring', async () => {
+  const nowMinute = Math.floor(new AlertHarness().wallMs / MINUTE)
+  const quietHours = { fromMinute: (nowMinute + 11 * 60) % 1_440, toMinute: (nowMinute + 13 * 60) % 1_440 }
+  const { bench, chat, press, ring } = await open({ quietHours })
+  await ring()
+  await press('a')
+  await bench.advance(12.5 * HOUR)
+  expect(chat.acceptedMessages).toHaveLength(1)
+  await bench.advance(HOUR)
+  expect(chat.acceptedMessages.slice(1)).toMatchObject([{ severity: 'warning', late: expect.stringMatching(/twelve/) }])
+})
+
+test.each([
+  ['own', true, true],
+  ['own', false, undefined],
+  ['alertmanager', true, undefined],
+] as const)(
+  'an %s alert with when-needed %s has isNewRing %s, and its reminder never',
+  async (source, ringsWhenNeeded, isNew) => {
+    const { bench, chat } = await open({ ringsWhenNeeded, remindEveryMs: 10 * MINUTE })
+    await bench.submitAlerts(alertUpdate('HostDown', { source, startsMs: bench.wallMs }))
+    await bench.advance(11 * MINUTE)
+    expect(chat.acceptedMessages.map(({ isNewRing }) => isNewRing)).toEqual([isNew, undefined])
+  },
+)
