@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises'
 import { decodeText } from '../../config/text-encoding.ts'
 import { readFileBounded } from '../../io/process/read-bounded.ts'
 import type { ExitStatus } from '../exit-codes.ts'
@@ -6,6 +7,7 @@ import type { Terminal } from '../terminal.ts'
 import { formatFlag, GENERAL_OPTIONS, type OptionsOfType, type SetupOptions } from './options.ts'
 
 const MAX_SECRET_BYTES = 64 * 1024
+const SKIP_CHECK_INTERVAL_MS = 200
 const PIPE_TIMEOUT_MS = 60_000
 
 export type Choice<Value extends string = string> = {
@@ -176,6 +178,22 @@ export class Dialogue {
   /** Returns whether `progress` has ended. Without a terminal, nothing waits. */
   wait(progress: AsyncIterable<string>): Promise<boolean> {
     return this.#prompt('', { unattendedDefault: false }, (prompts) => prompts.wait(progress))
+  }
+
+  /** Shows `message` while `work` runs. If the user skips the wait, this aborts the work and returns undefined. */
+  async waitFor<Value>(message: string, work: (signal: AbortSignal) => Promise<Value>): Promise<Value | undefined> {
+    const controller = new AbortController()
+    const result = work(controller.signal)
+    const hasEnded = result.then(() => true)
+    async function* progress() {
+      do yield message
+      while (!(await Promise.race([hasEnded, setTimeout(SKIP_CHECK_INTERVAL_MS, false)])))
+    }
+    try {
+      return (await this.wait(progress())) ? await result : undefined
+    } finally {
+      controller.abort()
+    }
   }
 
   async #prompt<Value>(

@@ -3,6 +3,7 @@ import { lookUpDriver, REGISTRIES } from '../../app/registry.ts'
 import { proposeSettings } from '../../app/setup/proposals.ts'
 import { formatList, stripFinalPeriod } from '../../core/format.ts'
 import { addChannel } from './channels/add.ts'
+import { offerButtons } from './channels/buttons.ts'
 import { addEntry } from './channels/entry.ts'
 import { offerTestRing, SEND_TIMEOUT_MS } from './channels/test-messages.ts'
 import { SetupAbortedError } from './dialogue.ts'
@@ -48,7 +49,10 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
     dialogue.print('plain', `${danger} Healthchecks.io has a free plan. Uptime Kuma works if it runs at another site.`)
   }
   await session.attempt(() => addHeartbeat(session))
-  if (added.name === undefined) await offerTestRing(session, channelNames)
+  if (added.name === undefined) {
+    await offerTestRing(session, channelNames)
+    for (const name of channelNames) await offerButtons(session, name)
+  }
   if (channels.length > 0) await offerRingingWhenNeeded(session)
   await chooseQuietHours(session)
 }

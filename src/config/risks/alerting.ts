@@ -1,3 +1,4 @@
+import { stripFinalPeriod } from '../../core/format.ts'
 import { listChannelRisks } from '../../core/audit/notification-findings.ts'
 import type { AlertingTargets } from '../../core/audit/types.ts'
 import { formatTruncatedList } from '../../core/format.ts'
@@ -52,6 +53,15 @@ export const invalidChannelUrlRisk: RiskRule = ({ alerting }, { revealSecrets = 
     const urlError = url === undefined || isSecretMissing(url) ? undefined : findUrlProblem(url)
     if (urlError === undefined) return []
     return [createRisk('channel-url', `The channel ${name} cannot be used: ${urlError}.`)]
+  })
+}
+
+export const missingButtonsRisk: RiskRule = ({ alerting }, { revealSecrets = false, findButtonProblem }) => {
+  if (!revealSecrets) return []
+  return alerting.channels.flatMap((channel) => {
+    const problem = findButtonProblem?.(channel)
+    if (problem === undefined) return []
+    return [createRisk('channel-buttons', `The channel ${channel.name} has no buttons: ${stripFinalPeriod(problem)}.`)]
   })
 }
 

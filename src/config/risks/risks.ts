@@ -50,6 +50,7 @@ const MACHINE_RULES: readonly RiskRule[] = [
   service.ignoredEnvironmentLinesRisk,
   alerting.unusedChannelRisk,
   alerting.invalidChannelUrlRisk,
+  alerting.missingButtonsRisk,
   pair.unprotectedEtcdRisk,
   hosts.similarNamesRisk,
   timing.dailyLimitTooLowRisk,

@@ -3,6 +3,7 @@ import { InMemorySecret } from '../../../config/secret.ts'
 import { stripFinalPeriod } from '../../../core/format.ts'
 import { type EmailSettings, emailDriver, toSmtpSettings } from '../../../drivers/channels/email/driver.ts'
 import { type SetupResult, type SetupSession, setupFailure } from '../session.ts'
+import { offerButtons } from './buttons.ts'
 import { addEntry, buildChannelEntry } from './entry.ts'
 import { type ChannelAnswer, ChannelForm } from './form.ts'
 import { confirmFirstRing, findRingAdvice, mayRing, sendTestMessage } from './test-messages.ts'
@@ -17,13 +18,15 @@ export async function addChannel(session: SetupSession, isOptional: boolean): Pr
   let previous: Attempt | undefined
   if (mayRing(session))
     session.dialogue.print('plain', 'A new channel is tested with a ring, so set your phone as you do at night.')
-  return session.attempt<{ name?: string }>(async () => {
+  const added = await session.attempt<{ name?: string }>(async () => {
     const answer = previous === undefined ? await form.ask(isOptional) : await askAfterFailure(session, form, previous)
     if (answer.address === '') return { ok: true }
     const result = await addAndTest(session, answer)
     previous = { answer, result }
     return result
   })
+  if (added.name !== undefined && !form.isBotShared) await offerButtons(session, added.name)
+  return added
 }
 
 async function askAfterFailure(

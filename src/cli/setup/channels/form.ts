@@ -1,4 +1,5 @@
 import type { Dialogue } from '../dialogue.ts'
+import { findTelegramChat } from './telegram.ts'
 
 const ADDRESS_QUESTION = 'Discord webhook, Slack webhook or ntfy topic URL'
 const WEB_SERVICES = [
@@ -26,12 +27,16 @@ export type ChannelAnswer = {
 
 /** Asks for a channel, and keeps the answers so that they can be corrected. */
 export class ChannelForm {
+  /** Set if the owner has said that another program reads the Telegram bot's updates. */
+  isBotShared = false
   readonly #dialogue: Dialogue
+  readonly #telegramApiUrl: string | undefined
   readonly #answersByQuestion = new Map<string, string>()
   #otherChannel: OtherChannel | undefined
   #service: WebService | undefined
 
-  constructor(dialogue: Dialogue) {
+  constructor(dialogue: Dialogue, telegramApiUrl?: string) {
+    this.#telegramApiUrl = telegramApiUrl
     this.#dialogue = dialogue
   }
 
@@ -40,6 +45,7 @@ export class ChannelForm {
     this.#answersByQuestion.clear()
     this.#otherChannel = undefined
     this.#service = undefined
+    this.isBotShared = false
     const input = await this.#dialogue.secret(`${ADDRESS_QUESTION} (Enter for other channels)`, {
       option: 'channelFile',
       unattendedDefault: isOptional ? '' : undefined,
@@ -76,7 +82,7 @@ export class ChannelForm {
       case 'none':
         return ''
       case 'telegram':
-        return `telegram://${await askSecret('Bot token from @BotFather')}@telegram?chats=${await askUrlEncoded('Chat ID')}`
+        return this.#askForTelegram(await askSecret('Bot token from @BotFather'))
       case 'pushover':
         return `pushover://shoutrrr:${await askSecret('Application API token')}@${await askSecret('Your user key')}`
       case 'gotify': {
@@ -92,6 +98,18 @@ export class ChannelForm {
         return `${server.endsWith(':465') ? 'smtps' : 'smtp'}://${login}${server}/?from=${from}&to=${to}`
       }
     }
+  }
+
+  async #askForTelegram(token: string): Promise<string> {
+    const question = 'Is this bot only for the watchdog? Buttons need that, because a bot has one reader.'
+    this.isBotShared = !(await this.#dialogue.confirm(question, !this.isBotShared))
+    const found = this.isBotShared ? undefined : await findTelegramChat(this.#dialogue, { token, apiUrl: this.#telegramApiUrl })
+    if (found === undefined)
+      this.#dialogue.print(
+        'plain',
+        'The bot’s other program may have the chat ID in its settings. Otherwise open web.telegram.org/a, and select your group, or "Saved Messages" for a private chat. The ID follows the # in the address.',
+      )
+    return `telegram://${token}@telegram?chats=${encodeURIComponent(found ?? (await this.#askText('Chat ID')))}`
   }
 
   async #askText(question: string): Promise<string> {

@@ -17,8 +17,7 @@ export async function sendTestMessage(
   name: string,
   { ring }: ChannelTestOptions = {},
 ): Promise<SendOutcome> {
-  const sender = session.configuration().alerting.alerts.sender ?? hostname()
-  const testMessage = composeTestMessage('test', randomBytes(8).toString('hex'), { sender }, Date.now())
+  const testMessage = buildTestMessage(session)
   const message = ring ? toTestRing(testMessage) : testMessage
   const { notifier } = await openChannel(session, name)
   const outcome = await notifier.send({ message, isPlainText: false }, AbortSignal.timeout(SEND_TIMEOUT_MS))
@@ -26,10 +25,19 @@ export async function sendTestMessage(
   return outcome
 }
 
-function openChannel(session: SetupSession, name: string) {
+export function buildTestMessage(session: SetupSession) {
+  const sender = session.configuration().alerting.alerts.sender ?? hostname()
+  return composeTestMessage('test', randomBytes(8).toString('hex'), { sender }, Date.now())
+}
+
+export function getChannel(session: SetupSession, name: string) {
   const channel = session.configuration().alerting.channels.find((candidate) => candidate.name === name)
   if (channel === undefined) throw new Error(`The draft has no channel named ${name}.`)
-  return createConfiguredChannel(channel)
+  return channel
+}
+
+export function openChannel(session: SetupSession, name: string) {
+  return createConfiguredChannel(getChannel(session, name))
 }
 
 /** A script never wakes anyone. */
