@@ -26,6 +26,11 @@ test('a watchdog that dies with its only node restarts and names the lost guests
   expect(await command('lab application jellyfin kill')).toMatch(/^Jellyfin .* is dead/)
   expect(await command('lab application jellyfin start')).toMatch(/^Jellyfin .* works again/)
 
+  await command('lab guest hass stop')
+  await expect.poll(timeline).toContainEqual(expect.stringMatching(/phone: .*hass.*\[Start/))
+  await command('lab press start')
+  await expect.poll(() => command('guests'), { interval: 1_000 }).toMatch(/hass +pve1 +running/)
+
   await command('lab guest minecraft shutdown')
   await command('lab crash pve1')
   await expect.poll(() => lab.out).toMatch(/dies with its container.*starts with its container/s)

@@ -14,6 +14,7 @@ import { CANCEL, ENTER, type Exchange, SetupSite } from './site.ts'
 
 const ARRIVED: Exchange = ['Did it arrive', true]
 const SOUNDED: Exchange = ['Did your phone sound', ENTER]
+const NO_BUTTONS: Exchange = ['Which buttons', ENTER]
 const NO_HEARTBEAT: Exchange = ['Heartbeat ping URL', ENTER]
 const FINISH: Exchange[] = [NO_HEARTBEAT, ['Quiet hours', ENTER], ['Save these changes', ENTER]]
 
@@ -44,9 +45,10 @@ test('setup tests a channel with a ring, explains "Do Not Disturb", and rings ag
     ['Did your phone sound', 'silent'],
     ['Ring again', ENTER],
     SOUNDED,
+    NO_BUTTONS,
     ...FINISH,
   ])
-  expect(listPriorities()).toEqual([4, 4])
+  expect(listPriorities()).toEqual([5, 5])
   expect(output).toMatch(/ntfy.*Do Not Disturb/)
 })
 
@@ -56,6 +58,7 @@ test('a ring that cannot be sent is reported, and its channel is kept', async ()
     ['Did your phone sound', 'silent'],
     ['Ring again', () => server.stop().then(() => true)],
     ['Ring again', false],
+    NO_BUTTONS,
     ...FINISH,
   ])
   expect(output).toMatch(/ring was not accepted.*alerts test --ring/s)
@@ -72,9 +75,10 @@ test('nothing rings with --yes or without a terminal, and a later setup offers t
     NO_HEARTBEAT,
     ['test ring', true],
     SOUNDED,
+    NO_BUTTONS,
     ['Quiet hours', ENTER],
   ])
-  expect(listPriorities()).toEqual([2, 2, 4])
+  expect(listPriorities()).toEqual([2, 2, 5])
 })
 
 test('alerts test --ring rings a phone in quiet hours but no siren, and the other tests stay silent', async () => {
@@ -95,7 +99,7 @@ test('alerts test --ring rings a phone in quiet hours but no siren, and the othe
   expect(out).toMatch(/ring was sent through phone.*Disturb.*siren got the ordinary test/s)
   expect((await ask('test')).out).not.toContain('ring')
   await ask('drill')
-  expect(listPriorities().slice(0, 3)).toEqual([4, 2, 2])
+  expect(listPriorities().slice(0, 3)).toEqual([5, 2, 2])
   await server.stop()
   expect(await ask('test', '--ring')).toMatchObject({ code: 1, out: expect.not.stringContaining('ring was sent') })
 })
@@ -129,9 +133,10 @@ test('a pasted address and its service are kept for another try', async () => {
     ['Enter keeps', ENTER],
     ['Which service', ENTER],
     SOUNDED,
+    NO_BUTTONS,
     ...FINISH,
   ])
-  expect(listPriorities()).toEqual([4, 4, 4])
+  expect(listPriorities()).toEqual([5, 5, 5])
   expect(site.written().channels).toHaveLength(1)
   expect(output).not.toContain('my-topic')
 })

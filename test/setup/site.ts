@@ -129,11 +129,12 @@ export class SetupSite {
         print(choices.map(({ label, hint }) => `${label} (${hint})`).join('\n'))
         return answer(message, initial)
       },
-      // A script skips or cancels the wait with an exchange named "Looking for applications".
+      // An exchange that names the wait skips it with ENTER, cancels it, or goes on waiting with `true`.
       async wait(progress) {
         for await (const line of progress) {
-          if (left[0] !== undefined && line.includes(left[0][0])) return answer(line, false)
           print(line)
+          const goesOn = left[0] !== undefined && line.includes(left[0][0]) ? await answer(line, false) : true
+          if (goesOn !== true) return goesOn
         }
         return true
       },

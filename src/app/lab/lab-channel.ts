@@ -17,7 +17,7 @@ export type ChannelCommand = keyof typeof CHANNEL_COMMANDS
 export type ChannelUpdate = { readonly kind: 'posted' | 'changed'; readonly text: string; readonly body: string }
 
 /**
- * The lab's only notification channel: a Discord emulator on loopback that validates requests as strictly as the real
+ * The lab's main notification channel: a Discord emulator on loopback that validates requests as strictly as the real
  * service.
  */
 export class LabChannel {

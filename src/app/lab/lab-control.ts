@@ -15,6 +15,7 @@ import {
 } from '../../lab/world/cluster/cluster-actions.ts'
 import type { Action } from '../../lab/world/index.ts'
 import { CHANNEL_COMMANDS, type ChannelCommand, type LabChannel } from './lab-channel.ts'
+import type { LabPhone } from './lab-phone.ts'
 
 /** The commands that a running lab accepts from another terminal. */
 const COMMAND_SCHEMA = z.discriminatedUnion('kind', [
@@ -27,6 +28,7 @@ const COMMAND_SCHEMA = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('panic'), host: z.string(), rebootsAfterMs: z.int().positive() }),
   z.strictObject({ kind: z.literal('set-boot-time'), host: z.string(), bootMs: z.int().positive() }),
   z.strictObject({ kind: z.enum(['new-updates', 'start-watchdog']) }),
+  z.strictObject({ kind: z.literal('press-button'), word: z.string() }),
   z.strictObject({ kind: z.literal('pbs'), fault: z.enum(PBS_FAULTS) }),
   z.strictObject({ kind: z.enum(['guest-stop', 'guest-shutdown', 'guest-start', 'guest-hang']), guest: z.string() }),
   z.strictObject({ kind: z.literal('guest-freeze'), guest: z.string(), state: z.enum(FROZEN_STATES) }),
@@ -57,7 +59,7 @@ const RESULT_SCHEMA = z.strictObject({ ok: z.boolean(), sentence: z.string() })
 const MAX_COMMAND_BYTES = 4096
 
 /**
- * A command for a running lab. It can change the simulated environment, control the notification channel, publish
+ * A command for a running lab. It can change the simulated environment, control the notification channels, publish
  * package updates, inject a Backup Server fault or start the watchdog of a fresh lab.
  */
 export type LabControlCommand =
@@ -65,12 +67,12 @@ export type LabControlCommand =
   | { readonly kind: ChannelCommand }
   | { readonly kind: 'new-updates' }
   | { readonly kind: 'start-watchdog' }
+  | { readonly kind: 'press-button'; readonly word: string }
   | { readonly kind: 'pbs'; readonly fault: PbsFault }
 
 /** Accepts lab commands on a Unix socket that belongs to the current user. */
 export function serveLabControl(
-  lab: Lab,
-  channel: LabChannel,
+  { lab, channel, phone }: { readonly lab: Lab; readonly channel: LabChannel; readonly phone: LabPhone },
   nodes: SimulatedNodes,
   socket: string,
   startWatchdog?: () => Promise<LabControlResult>,
@@ -79,6 +81,7 @@ export function serveLabControl(
     if (command.kind === 'new-updates') return nodes.publishUpdates()
     if (command.kind === 'start-watchdog')
       return startWatchdog?.() ?? { ok: false, sentence: 'This lab starts its watchdog by itself.' }
+    if (command.kind === 'press-button') return phone.press(command.word)
     if (command.kind === 'pbs') {
       const sentence = 'This lab has no Backup Server. Start it with: proxmox-watchdog lab --pbs'
       return lab.backupServer()?.injectFault(command.fault) ?? { ok: false, sentence }

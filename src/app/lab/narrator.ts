@@ -118,6 +118,10 @@ export class Narrator {
     for (const line of body.split('\n').filter(Boolean)) this.printWithoutTimestamp(`${INDENT}${line}`)
   }
 
+  printPhoneMessage(atMs: number, text: string): void {
+    this.#printLine(atMs, this.#paint('magenta', '✉'), 'magenta', `phone: ${text}`)
+  }
+
   printHeading(text: string): void {
     this.#write(`\n${this.#paint('bold', text)}\n`)
   }

@@ -20,6 +20,7 @@ import type { StripKind } from '../../lab/servers/switches/kinds.ts'
 import { singleNodeLab } from '../../lab/world/cluster/home-cluster.ts'
 import { addUser } from '../access/manage-accounts.ts'
 import type { RunningDaemon } from '../daemon.ts'
+import { ConfigurationDraft } from '../setup/draft.ts'
 import { onStopSignals } from '../stop-signals.ts'
 import { PacedClock } from '../system-clock.ts'
 import { FreshInstallation } from './fresh-lab.ts'
@@ -38,6 +39,7 @@ import {
   prepareLabDirectory,
   removeLabDirectory,
 } from './lab-directory.ts'
+import { LabPhone } from './lab-phone.ts'
 import { type ColourFunction, type LabelledRow, Narrator } from './narrator.ts'
 import { measureLabSpeed } from './pace.ts'
 import { buildTourLab, runTour, type TourOutcome } from './tour.ts'
@@ -88,16 +90,17 @@ export async function runLab(options: LabRunOptions): Promise<LabRunResult> {
     removeDirectory = () => removeLabDirectory(paths)
     process.once('exit', removeDirectory)
     try {
-      const channel = await LabChannel.open(`${getLabSubnet(number)}.${CHANNEL_IP_LAST_OCTET}`)
+      const address = `${getLabSubnet(number)}.${CHANNEL_IP_LAST_OCTET}`
+      const [channel, phone] = await Promise.all([LabChannel.open(address), LabPhone.open(address, clock.pace)])
       try {
         return await runWatchdogInLab(
-          { lab, channel, clock, number, password: randomSecret(9) },
+          { lab, channel, phone, clock, number, password: randomSecret(9) },
           paths,
           options,
           interruptController,
         )
       } finally {
-        await channel.stop()
+        await Promise.all([channel.stop(), phone.stop()])
       }
     } finally {
       await lab.stop()
@@ -167,6 +170,7 @@ const STATUS_PAGE_USER = 'lab'
 type LabSession = {
   readonly lab: Lab
   readonly channel: LabChannel
+  readonly phone: LabPhone
   readonly clock: PacedClock
   readonly number: number
   /** The password of the status page, which is valid for this run only. */
@@ -187,7 +191,7 @@ async function runWatchdogInLab(
   if (options.pbs === true) writeFileSync(paths.pbsTokenFile, `${LAB_PBS_TOKEN.secret}\n`, { mode: 0o600 })
   writeFileSync(paths.upsPasswordFile, `${LAB_UPSD_USER.password}\n`, { mode: 0o600 })
   if (options.fresh !== true) {
-    const configured = await configureWatchdog(session, paths)
+    const configured = await configureWatchdog(session, paths, options)
     if (!configured.ok)
       return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${configured.sentence}` }
   }
@@ -207,8 +211,9 @@ async function runWatchdogInLab(
       ? leaveToSetup(context, paths)
       : await (options.singleNode === true ? startInContainer(context) : startInThisProcess(context, nodes))
   if (!started.ok) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${started.sentence}` }
-  const control = await serveLabControl(lab, channel, nodes, paths.socket, started.startLater)
+  const control = await serveLabControl(session, nodes, paths.socket, started.startLater)
   channel.onChannelUpdate((update) => narrator.printChannelMessage(clock.now().monoMs, update))
+  session.phone.onMessage((line) => narrator.printPhoneMessage(clock.now().monoMs, line))
   started.daemon?.subscribe((event: Event) => narrator.narrate(event))
   try {
     const outcome = await runTourAndWait(session, started, narrator, options, interruptController.signal)
@@ -224,8 +229,14 @@ async function runWatchdogInLab(
 }
 
 /** Gives the watchdog a configuration, a login and a made-up history. */
-async function configureWatchdog({ lab, clock, number, password }: LabSession, paths: LabPaths): Promise<Result> {
-  writeFileSync(paths.configuration, renderLabConfiguration(lab, paths, BASE_HTTP_PORT + number - 1, clock.pace))
+async function configureWatchdog(
+  { lab, phone, clock, number, password }: LabSession,
+  paths: LabPaths,
+  { singleNode }: LabRunOptions,
+): Promise<Result> {
+  const draft = new ConfigurationDraft(renderLabConfiguration(lab, paths, BASE_HTTP_PORT + number - 1, clock.pace))
+  if (singleNode === true) draft.append(['channels'], phone.channel)
+  writeFileSync(paths.configuration, draft.text())
   const user = await addUser(paths.state, { name: STATUS_PAGE_USER, password, role: 'operator' })
   return user.ok ? seedHistory(lab, paths.state, clock.now()) : user
 }
@@ -281,7 +292,7 @@ async function runTourAndWait(
   if (options.tour) printStatusPageLogin(session, started, narrator)
   narrator.printHeading('The lab will keep running until you press Ctrl-C. From another terminal, try:')
   const labFlag = number === 1 ? '' : ` --lab ${number}`
-  const commands = options.singleNode === true ? SINGLE_NODE_COMMANDS : SUGGESTED_COMMANDS
+  const commands = listSuggestedCommands(options)
   narrator.printColumns(commands.map(([command, description]) => [`${program}${labFlag} ${command}`, description]))
   await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
   return outcome
@@ -325,6 +336,12 @@ const SINGLE_NODE_COMMANDS = [
   ['lab mains off', 'start a blackout; after lab mains on, the NAS is too late for jellyfin'],
   ['lab boot-time nas 600', 'make the NAS even later'],
 ] as const
+
+function listSuggestedCommands({ singleNode, fresh }: LabRunOptions): readonly LabelledRow[] {
+  if (singleNode !== true) return SUGGESTED_COMMANDS
+  if (fresh === true) return SINGLE_NODE_COMMANDS
+  return [...SINGLE_NODE_COMMANDS, ['lab press reset', 'press that button on the phone, once a hung VM has rung']]
+}
 
 function printStatusPageLogin({ password }: LabSession, started: LabWatchdog, narrator: Narrator): void {
   const tcp = started.tcp()

@@ -80,6 +80,7 @@ export function labCommand(cli: Cli): Command {
     stripCommand,
     gatewayCommand,
     discordCommand,
+    pressCommand,
     qdeviceCommand,
     storageCommand,
     diskCommand,
@@ -169,6 +170,13 @@ function discordCommand(cli: Cli): Command {
     .action(async (action: 'down' | 'ratelimit' | 'up') =>
       cli.setExitStatus(await sendToLab(cli, { kind: `discord-${action}` })),
     )
+}
+
+function pressCommand(cli: Cli): Command {
+  return new Command('press')
+    .description('press a button of a ring on the phone (requires `lab --single-node` without --fresh)')
+    .addArgument(new Argument('<button>').choices(['acknowledge', 'cancel', 'start', 'resume', 'restart', 'reset']))
+    .action(async (word: string) => cli.setExitStatus(await sendToLab(cli, { kind: 'press-button', word })))
 }
 
 function qdeviceCommand(cli: Cli): Command {

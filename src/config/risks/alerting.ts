@@ -1,7 +1,6 @@
-import { stripFinalPeriod } from '../../core/format.ts'
 import { listChannelRisks } from '../../core/audit/notification-findings.ts'
 import type { AlertingTargets } from '../../core/audit/types.ts'
-import { formatTruncatedList } from '../../core/format.ts'
+import { formatTruncatedList, stripFinalPeriod } from '../../core/format.ts'
 import { createRisk } from '../../core/risk-catalog/risk.ts'
 import type { Configuration } from '../configuration.ts'
 import { URL_CHANNEL_TYPE } from '../schema/channels.ts'

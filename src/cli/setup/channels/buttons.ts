@@ -61,13 +61,19 @@ async function chooseTopics(session: SetupSession, entry: Entry, settings: NtfyS
     setTopic(session, entry, 'answerTopic', topic)
     if ((token ?? username) !== undefined) {
       dialogue.print('plain', 'A button carries no login. If your server is closed, run this there before you press:')
-      dialogue.print('copy', `ntfy access everyone ${topic} write-only\nntfy access ${username ?? 'USER'} ${topic} read-only`)
+      dialogue.print(
+        'copy',
+        `ntfy access everyone ${topic} write-only\nntfy access ${username ?? 'USER'} ${topic} read-only`,
+      )
     }
   }
   if (mode !== 'repair' || (await isPrivate(session, entry.name))) return
   const topic = generateTopic()
   setTopic(session, entry, 'topic', topic)
-  dialogue.print('plain', 'All messages will go to a new topic. Subscribe to it on every phone, and keep it to yourself:')
+  dialogue.print(
+    'plain',
+    'All messages will go to a new topic. Subscribe to it on every phone, and keep it to yourself:',
+  )
   dialogue.print('copy', `${server.replace(/\/$/, '')}/${topic}`)
   session.suggestedCommands.set('alerts test --ring', 'shows whether the new topic would wake you')
 }

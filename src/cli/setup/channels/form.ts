@@ -103,7 +103,9 @@ export class ChannelForm {
   async #askForTelegram(token: string): Promise<string> {
     const question = 'Is this bot only for the watchdog? Buttons need that, because a bot has one reader.'
     this.isBotShared = !(await this.#dialogue.confirm(question, !this.isBotShared))
-    const found = this.isBotShared ? undefined : await findTelegramChat(this.#dialogue, { token, apiUrl: this.#telegramApiUrl })
+    const found = this.isBotShared
+      ? undefined
+      : await findTelegramChat(this.#dialogue, { token, apiUrl: this.#telegramApiUrl })
     if (found === undefined)
       this.#dialogue.print(
         'plain',
