@@ -14,6 +14,7 @@ const ADD_NOTHING: Exchange[] = [
   ['Another channel', 'none'],
   ['Heartbeat ping URL', ENTER],
   ['test ring', ENTER],
+  ['Which buttons', ENTER],
 ]
 
 async function openSite(text: string, zone = 'UTC') {

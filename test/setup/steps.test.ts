@@ -91,13 +91,21 @@ describe('setup notifications', () => {
     await site.setup('notifications', {}, [
       ...addNothing,
       ['test ring', ENTER],
+      ['Which buttons', ENTER],
       ['Ring only when you are needed', answer],
       ['Quiet hours', ENTER],
       WRITE,
     ])
     expect(site.written().alerts).toEqual({ ring })
     expect(
-      (await site.setup('notifications', {}, [...addNothing, ['test ring', ENTER], ['Quiet hours', ENTER]])).exit,
+      (
+        await site.setup('notifications', {}, [
+          ...addNothing,
+          ['test ring', ENTER],
+          ['Which buttons', ENTER],
+          ['Quiet hours', ENTER],
+        ])
+      ).exit,
     ).toBe('ok')
   })
 })
