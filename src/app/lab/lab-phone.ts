@@ -6,6 +6,12 @@ import type { NtfyMessage } from '../../lab/servers/channels/ntfy-publish-reques
 const listButtons = ({ actions = [] }: NtfyMessage) =>
   actions.filter(({ action }) => action === 'http').map(({ label }) => label)
 
+/** The lab prints the text of alerts for Discord already. The answer to a press has no tags, and comes only here. */
+function describeMessage(message: NtfyMessage): string {
+  const text = message.tags === undefined ? message.message : message.title
+  return [text, ...listButtons(message).map((label) => `[${label}]`)].join(' ')
+}
+
 /** An ntfy emulator on loopback, and the phone that shows its messages and presses their buttons. */
 export class LabPhone {
   readonly #ntfy: NtfyEmulator
@@ -48,8 +54,7 @@ export class LabPhone {
     let reportedCount = 0
     this.#server.watch(() => {
       const messages = this.#ntfy.messages.filter(({ topic }) => topic === this.#topic)
-      for (const message of messages.slice(reportedCount))
-        report([message.title ?? message.message, ...listButtons(message).map((label) => `[${label}]`)].join(' '))
+      for (const message of messages.slice(reportedCount)) report(describeMessage(message))
       reportedCount = messages.length
     })
   }
