@@ -5791,6 +5791,15 @@ components:
               server: { type: string }
               since: { $ref: "#/components/schemas/Past" }
             required: [ channel, server, since ]
+        failingButtons:
+          description: channels on which the presses of buttons cannot be read
+          type: array
+          items:
+            type: object
+            properties:
+              channel: { type: string }
+              sentence: { type: string }
+            required: [ channel, sentence ]
         drill:
           description: the most recent notification drill (end-to-end delivery test)
           type: object
