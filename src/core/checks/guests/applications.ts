@@ -92,10 +92,15 @@ function explainNoRestart(reported: ReportedGuest): string {
 }
 
 /** Replaces the advice to restart a guest if that has not helped, or if the watchdog sees a reason against it. */
-function adviseWithoutRestart({ guest, restart, mayRestart, restartHold }: ReportedGuest): string | undefined {
+function adviseWithoutRestart(
+  { guest, restart, mayRestart, restartHold }: ReportedGuest,
+  isOwnerAtWork: boolean,
+): string | undefined {
   const check = 'Open the guest’s console, and check the application and its log.'
   if (restart?.stage !== 'failed')
-    return mayRestart && restartHold ? `${check} If this is routine, set how long it may be off.` : undefined
+    return isOwnerAtWork || (mayRestart && restartHold)
+      ? `${check} If this is routine, set how long it may be off.`
+      : undefined
   // A VM without a guest agent is never reported as hung, and ignores a request to reboot.
   return guest.type === 'qemu' && guest.running ? `${check} If the VM hangs, run qm reset ${guest.vmid}.` : check
 }
@@ -202,7 +207,7 @@ function listFindings(
           orderFailedMs,
           relapsedMs,
           details,
-          firstStep: isWorthRinging(reported, application) ? adviseWithoutRestart(reported) : undefined,
+          firstStep: isWorthRinging(reported, application) ? adviseWithoutRestart(reported, isIntended) : undefined,
           ...(isIntended && { isIntended }),
         },
         suppressedBy: isHeldRingDue(reported, application, context)
