@@ -4,7 +4,8 @@ import type { Secret } from '../../../config/secret.ts'
 import type { ButtonMode } from '../../../core/alerts/policy.ts'
 import { stripFinalPeriod } from '../../../core/format.ts'
 import type { Result } from '../../../core/result.ts'
-import { generateTopic, type NtfySettings, ntfyDriver } from '../../../drivers/channels/ntfy/driver.ts'
+import { type NtfySettings, ntfyDriver } from '../../../drivers/channels/ntfy/driver.ts'
+import { generateTopic, isGeneratedTopic, tryRevealTopic } from '../../../drivers/channels/ntfy/topics.ts'
 import type { SetupSession } from '../session.ts'
 import { getChannel, mayRing, openChannel, SEND_TIMEOUT_MS } from './test-messages.ts'
 import { awaitTestPress } from './test-press.ts'
@@ -56,7 +57,7 @@ type Entry = { readonly name: string; readonly index: number }
 async function chooseTopics(session: SetupSession, entry: Entry, settings: NtfySettings, mode: ButtonMode) {
   const { dialogue } = session
   const { server, token, username } = settings
-  if (settings.answerTopic === undefined) {
+  if (!isGeneratedTopic(tryRevealTopic(settings.answerTopic) ?? '')) {
     const topic = generateTopic()
     setTopic(session, entry, 'answerTopic', topic)
     if ((token ?? username) !== undefined) {

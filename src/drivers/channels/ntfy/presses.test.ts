@@ -90,7 +90,8 @@ it('an unreadable topic proves no privacy', async () => {
 })
 
 it.each([
-  ['is generated', true, {}, { topic: generateTopic() }],
+  ['is generated', true, {}, { topic: generateTopic(), answerTopic: generateTopic() }],
+  ['is generated, but has an open answer topic,', false, {}, { topic: generateTopic(), answerTopic: 'answers' }],
   ['needs a login', true, { authorization: 'Bearer tk_1' }, { token: new InMemorySecret('tk_1') }],
   ['can be read without the login', false, {}, { token: new InMemorySecret('tk_1') }],
 ])('an ntfy topic that %s is private: %s', async (_, ok, options, settings) => {

@@ -48,8 +48,16 @@ export class NtfyPressReader implements PressReader {
     })
   }
 
-  checkPrivacy(signal: AbortSignal): Promise<Result> {
-    return withCredentials(this.#settings, async ({ topic, secrets }): Promise<Result> => {
+  /** The answer topic counts too, because it shows the keys of refused presses, which are still live. */
+  async checkPrivacy(signal: AbortSignal): Promise<Result> {
+    const rings = await this.#checkTopic(this.#settings.topic, signal)
+    if (!rings.ok) return rings
+    const answers = await this.#checkTopic(this.#answerTopic, signal)
+    return answers.ok ? answers : { ok: false, sentence: `answerTopic: ${answers.sentence}` }
+  }
+
+  #checkTopic(checked: Topic, signal: AbortSignal): Promise<Result> {
+    return withCredentials({ ...this.#settings, topic: checked }, async ({ topic, secrets }): Promise<Result> => {
       if (isGeneratedTopic(topic)) return { ok: true }
       // This request has no login, like that of a stranger.
       const response = await callServer(this.#settings, `/${topic}/json?poll=1&since=none`, { signal })
