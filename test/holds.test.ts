@@ -53,7 +53,17 @@ const allBut = (code: string, ...free: ActionPurpose[]) => all(code, ...PURPOSES
 const GUESTS = ['guest-recovery', 'missed-start', 'guest-repair', 'service-repair'] as const
 const STEPS = ['update', 'update-take-out', 'load-test'] as const
 const CYCLES = ['switch-recovery', 'switch-update'] as const
-const PAUSED = all('paused', ...CYCLES, 'switch-ups', ...STEPS, 'proof-order', ...GUESTS, 'late-start', 'patching')
+const PAUSED = all(
+  'paused',
+  ...CYCLES,
+  'switch-ups',
+  ...STEPS,
+  'proof-order',
+  ...GUESTS,
+  'late-start',
+  'guest-remedy',
+  'patching',
+)
 const DRY_RUN = allBut(
   'dry-run',
   'switch-operator',
@@ -68,7 +78,17 @@ const DRY_RUN = allBut(
 )
 const POWER_FAILURE = {
   ...all('ups-on-battery', ...STEPS, 'update-undo'),
-  ...all('power-failure', ...GUESTS, 'guest-order', 'late-start', 'patching', 'proof-order', 'load-test', 'drain'),
+  ...all(
+    'power-failure',
+    ...GUESTS,
+    'guest-order',
+    'late-start',
+    'guest-remedy',
+    'patching',
+    'proof-order',
+    'load-test',
+    'drain',
+  ),
 }
 const ON_BATTERY = { ...POWER_FAILURE, ...all('ups-on-battery', ...CYCLES, 'switch-ups') }
 const diskFull = () => edited((draft) => draft.updateProbeRound({ storeOk: false }))
@@ -101,7 +121,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
   [
     'the guest is paused as a host',
     () => paused('pve3'),
-    all('paused', ...STEPS, 'proof-order', ...GUESTS, 'late-start', 'patching'),
+    all('paused', ...STEPS, 'proof-order', ...GUESTS, 'late-start', 'guest-remedy', 'patching'),
     { ...PVE2, guestHost: 'pve3' },
   ],
   [
@@ -110,7 +130,7 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
       const feeds = { key: 'feeds', peers: { home: { unmatched: { pve3: 'Set its node.' } } } }
       return { ...paused('pve3'), feeds: { feeds } as unknown as State['feeds'] }
     },
-    all('paused', ...STEPS, 'proof-order', ...GUESTS, 'late-start', 'patching'),
+    all('paused', ...STEPS, 'proof-order', ...GUESTS, 'late-start', 'guest-remedy', 'patching'),
     { node: 'unknown' },
   ],
   [
@@ -121,7 +141,10 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
   [
     'the host is being updated',
     () => updated('pve2'),
-    { ...all('updating', 'switch-recovery', 'guest-order', 'late-start', 'patching'), ...all('paused', ...GUESTS) },
+    {
+      ...all('updating', 'switch-recovery', 'guest-order', 'late-start', 'guest-remedy', 'patching'),
+      ...all('paused', ...GUESTS),
+    },
   ],
   ['another host is being updated', () => updated('pve3'), { patching: 'updating' }],
   ['the host installs packages', installing, all('updating', 'switch-recovery', 'switch-operator')],
@@ -143,7 +166,15 @@ const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
   [
     'guests are being patched',
     healthySiteState,
-    all('guest-patching', 'guest-recovery', 'guest-repair', 'guest-order', 'late-start', 'update-take-out'),
+    all(
+      'guest-patching',
+      'guest-recovery',
+      'guest-repair',
+      'guest-order',
+      'late-start',
+      'guest-remedy',
+      'update-take-out',
+    ),
     { ...PVE2, patching: true },
   ],
   ['mains has only just failed', () => ({ ...onBattery(healthySiteState()), powerOutages: {} }), ON_BATTERY],
