@@ -13,7 +13,10 @@ async function open(options: NtfyOptions = {}, settings: Partial<NtfySettings> =
   const ntfy = new NtfyEmulator({ burst: Number.POSITIVE_INFINITY, ...options })
   const server = await ChannelServer.open(ntfy)
   onTestFinished(() => server.stop())
-  const reader = new NtfyPressReader({ server: server.url, topic: 'home', timeout: 60_000, ...settings }, ANSWER_TOPIC)
+  const reader = new NtfyPressReader(
+    { server: server.url, topic: 'home', timeout: 60_000, ...settings },
+    settings.answerTopic ?? ANSWER_TOPIC,
+  )
   const post = (text = KEY) =>
     ntfy.reply({ method: 'POST', path: `/${ANSWER_TOPIC}`, query: new URLSearchParams(), headers: {}, text })
   const read = async () => {
