@@ -23,6 +23,7 @@ const QUICK_TEST_PATTERNS = [
   'test/*',
   'test/{faces,golden,pair,power-devices,released,scripts,support}/**',
   'test/sim/**/{stories,scenarios,renamed-host,single-checks,short}.test.ts',
+  'test/sim/together/guests/press-guards.test.ts',
   'test/e2e/hung-host.test.ts',
 ]
 
@@ -79,6 +80,7 @@ const DEEP_ONLY_TEST_PATTERNS = [
   'test/sim/together/*/{changing-year,month,nights,scrambled,stuck-shutdown}.test.ts',
   // These are about reports, predictions, the wording or grouping of messages, and needless ones.
   'test/sim/problems/disks.test.ts',
+  'test/sim/together/guests/after-presses.test.ts',
   'test/sim/what-if/{power,predictions,unprotected}.test.ts',
   'test/sim/together/alerts/{backups,ended-alerts,ignoring,one-story}.test.ts',
   'test/sim/together/applications/{certificates,history,long-causes,outage-times}.test.ts',

@@ -34,7 +34,14 @@ test.each([
 ])('the answers %j make a usable channel', async (answers, expected) => {
   const left = ['', ...answers]
   const next = async () => left.shift()
-  const dialogue = { canPrompt: true, select: next, text: next, secret: next } as unknown as Dialogue
+  const dialogue = {
+    canPrompt: true,
+    confirm: async () => false,
+    print() {},
+    select: next,
+    text: next,
+    secret: next,
+  } as unknown as Dialogue
   const { address } = await new ChannelForm(dialogue).ask(true)
   expect(JSON.stringify(parseUrlSettings(new InMemorySecret(address)))).toContain(expected)
   expect(left).toEqual([])

@@ -27,18 +27,20 @@ export type OfferContext = {
 
 /** Returns at most two offers. */
 export function chooseOffers(context: OfferContext): readonly Offer[] {
-  const { isRing, isEdit } = context
-  const kept = isEdit && !isRing ? listKeptOffers(context) : []
+  const { isRing } = context
+  const kept = isRing ? [] : listKeptOffers(context)
   const acknowledgement = isRing ? offerAcknowledgement(context) : kept.findLast(({ order }) => order === 'acknowledge')
   const remedy = isRing ? offerRemedy(context) : kept.findLast(({ target }) => target !== undefined)
   return [acknowledgement, offerCancellation(context) ?? remedy].filter((offer) => offer !== undefined)
 }
 
-function listKeptOffers({ keys, channel, incidents }: OfferContext): readonly Offer[] {
+/** A later post supersedes the ring, so it takes over its buttons. */
+function listKeptOffers({ keys, channel, incidents, isEdit, mayOffer }: OfferContext): readonly Offer[] {
   return keys
     .filter((key) => key.channel === channel && key.usedMs === undefined)
     .map(({ offer }) => offer)
     .filter((offer) => incidents.some(({ id }) => offer.incidents.includes(id)))
+    .filter((offer) => isEdit || offer.target === undefined || mayOffer(offer))
 }
 
 function offerAcknowledgement({ leads }: OfferContext): Offer | undefined {

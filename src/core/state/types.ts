@@ -553,6 +553,8 @@ export type EventFacts = {
   readonly action?: string
   /** The guest that the event is about, such as `main/qemu/100`. */
   readonly guest?: string
+  /** Set if an operator has ordered the reset of the guest. */
+  readonly isOrdered?: true
   /** Why the guest had to be brought back. */
   readonly loss?: LossCause
   /** Why power was cut, unless it was to recover a host that had failed. */

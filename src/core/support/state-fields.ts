@@ -112,7 +112,7 @@ export const ACTION_KEY = {
 }
 
 export const EVENT_FACTS: Rule<EventFacts> = {
-  ...keep('plannedAs', 'mode', 'loss'),
+  ...keep('plannedAs', 'mode', 'loss', 'isOrdered'),
   ...codes('action'),
   ...keys('guest', 'ups'),
   ...text('basis'),

@@ -276,7 +276,7 @@ export class GuestRecovery {
     this.#tracks.report(guest, {
       code: 'guest-recovering',
       sentence,
-      facts: { basis: describeResetBasis(reset) },
+      facts: { basis: describeResetBasis(reset), ...(purpose === 'guest-order' && { isOrdered: true }) },
       reset,
     })
     this.#failedResumes.delete(guest.id)

@@ -60,6 +60,8 @@ export class GuestRemedyService implements GuestRemedies {
       return refuse('moved', `${formatGuestName(guest)} has moved to ${guest.node} since this message was sent.`)
     const [hold] = listActiveHolds(state(), 'guest-remedy', { cluster, ...toHoldTarget(guest, model) }, clock.now())
     if (hold !== undefined) return refuse(hold.code, hold.sentence)
+    if (order === 'restart' && monitor.restarts.isAnswering(guest))
+      return refuse('recovered', 'The guest’s applications answer again.')
     const warning = this.#findWarning(order, guest, monitor)
     if (warning !== undefined) return refuse('warning', `${warning} To go ahead anyway, use the watchdog’s page.`)
     return { ok: true, monitor, guest }

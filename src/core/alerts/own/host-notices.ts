@@ -125,8 +125,10 @@ export const HOST_NOTICES = {
   ProxmoxGuestReset: notice({
     severity: 'warning',
     about: 'guest',
-    means: 'A VM’s watchdog timer expired, or a hung VM is being reset by `guests.recover` or an operator.',
+    means:
+      'A VM’s watchdog timer expired, or a hung VM is being reset by `guests.recover` or, as `info`, by an operator.',
     events: ['guest-watchdog-expired', 'guest-reset-probable', 'guest-recovering', 'guest-recovery-failed'],
+    refine: (_context, { facts }) => (facts?.isOrdered ? { severity: 'info' } : {}),
     summary: firstClause,
   }),
 } satisfies Record<string, OwnAlert>

@@ -3,7 +3,7 @@ import { rateFollowUp } from '../loudness/rules.ts'
 import type { NotificationContext, PostDecision } from './types.ts'
 
 export const FOLLOW_UP_SENTENCES: Readonly<Record<FollowUp, string>> = {
-  unhelped: 'The repair that was ordered from the phone has not helped.',
+  unhelped: 'The repair that was ordered from the phone has not helped, or not for long.',
   lasting: 'A button was pressed at least twelve hours ago, and this is still not over.',
 }
 

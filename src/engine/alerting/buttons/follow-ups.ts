@@ -1,17 +1,18 @@
 import { isCriticalOrWorse } from '../../../core/alert-catalog/severity.ts'
 import type { Incident } from '../../../core/alert-catalog/types.ts'
 import type { FollowUp } from '../../../core/alerts/delivery/events.ts'
-import { markNotified } from '../../../core/alerts/incidents/incident.ts'
+import { acknowledgeIncident, markNotified } from '../../../core/alerts/incidents/incident.ts'
 import { type KeyRecord, sharesIncident } from '../../../core/buttons/keys.ts'
 import { ORDERED_BOOT_MS } from '../../../core/guests/recover.ts'
 import { findRestartStage } from '../../../core/guests/remedies.ts'
+import { reportsStoppedGuest } from '../../../core/problems/down/guest-alerts.ts'
 import { findLingeringAlerts, toProblemAlert } from '../../../core/problems/grouping/alerts.ts'
 import { getChannelRecord } from '../../../core/problems/grouping/record.ts'
 import { HOUR_MS, MINUTE_MS } from '../../../core/time.ts'
 import { openCall } from '../grouping/notifications.ts'
 import { writeIncidentChange } from '../intake/incidents.ts'
 import { isHeldByQuietHours, listReceivers } from '../problems/messages.ts'
-import { findIncidentProblem, problemGroupName } from '../problems/records.ts'
+import { findIncidentProblem, listRelatedIncidentIds, problemGroupName } from '../problems/records.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
 import { listFiring, listKeys, saveKey } from './keys.ts'
 
@@ -24,6 +25,7 @@ const MAX_TIMELINE_ENTRIES = 50
 
 export function followPress(tx: AlertTransaction, key: KeyRecord): void {
   const { owed = [], usedMs = tx.nowMs } = key
+  if (key.offer.order === 'acknowledge' && owed.length > 0) extendAcknowledgement(tx, key)
   if (owed.includes('unhelped')) return followRemedy(tx, key, usedMs)
   if (!owed.includes('lasting') || tx.nowMs - usedMs < LASTING_MS || isHeldByQuietHours(tx, 'warning')) return
   const [incident] = listStillDown(tx, key)
@@ -31,6 +33,28 @@ export function followPress(tx: AlertTransaction, key: KeyRecord): void {
   const related = listKeys(tx).filter((each) => each.owed?.includes('lasting') && sharesIncident(each.offer, key.offer))
   for (const each of related) settle(tx, each, 'lasting')
   if (related.length > 0) call(tx, incident, 'lasting')
+}
+
+/** A kill rings at once. The alert that its guest is down follows minutes later, and has reminders of its own. */
+function extendAcknowledgement(tx: AlertTransaction, { offer }: KeyRecord): void {
+  for (const incident of listFiring(tx, offer.incidents)) {
+    if (incident.acknowledged === undefined) continue
+    const { by, atMs } = incident.acknowledged
+    for (const later of listLaterStopAlerts(tx, incident)) {
+      const { downMs = Number.POSITIVE_INFINITY } = toProblemAlert(later, tx.setup.site?.())
+      if (later.acknowledged === undefined && downMs <= atMs)
+        writeIncidentChange(tx, acknowledgeIncident(later, by, '', tx.nowMs))
+    }
+  }
+}
+
+function listLaterStopAlerts(tx: AlertTransaction, incident: Incident): readonly Incident[] {
+  const { alertname, cluster, guest } = incident.labels
+  if (!reportsStoppedGuest(alertname) || guest === undefined) return []
+  return listFiring(tx, listRelatedIncidentIds(tx, incident)).filter(
+    ({ id, labels }) =>
+      id > incident.id && reportsStoppedGuest(labels.alertname) && labels.cluster === cluster && labels.guest === guest,
+  )
 }
 
 function followRemedy(tx: AlertTransaction, key: KeyRecord, usedMs: number): void {
@@ -44,6 +68,12 @@ function followRemedy(tx: AlertTransaction, key: KeyRecord, usedMs: number): voi
   if (reportedMs !== undefined) {
     endAcknowledgements(tx, key, reportedMs)
     if (hasRungSince(tx, incident, key.channel, reportedMs)) return settle(tx, key, 'unhelped')
+  }
+  // A guest that is lost again can ring by itself.
+  const { downMs = 0 } = toProblemAlert(incident, tx.setup.site?.())
+  if (downMs > usedMs && hasRungSince(tx, incident, key.channel, downMs)) {
+    endAcknowledgements(tx, key, downMs)
+    return settle(tx, key, 'unhelped')
   }
   const hasOwnReport = key.offer.order === 'restart' || key.offer.order === 'reset'
   const waitMs = (key.hasFailed ? 0 : ORDERED_BOOT_MS) + (hasOwnReport ? OWN_REPORT_MS : 0)
@@ -72,7 +102,8 @@ function hasRungSince(tx: AlertTransaction, incident: Incident, channel: string,
 
 /** An acknowledgement would keep the new ring from escalating, and from being repeated. */
 function endAcknowledgements(tx: AlertTransaction, { offer }: KeyRecord, untilMs: number): void {
-  for (const { acknowledged, ...incident } of listFiring(tx, offer.incidents)) {
+  const laterIds = listFiring(tx, offer.incidents).flatMap((each) => listLaterStopAlerts(tx, each).map(({ id }) => id))
+  for (const { acknowledged, ...incident } of listFiring(tx, [...new Set([...offer.incidents, ...laterIds])])) {
     if (acknowledged === undefined || acknowledged.atMs > untilMs) continue
     writeIncidentChange(tx, {
       incident: markNotified(incident, tx.setup.policy.remindEveryMs, tx.nowMs),

@@ -5,6 +5,7 @@ import { getNodeTimes } from '../../../core/cluster/node-times.ts'
 import type { Hold } from '../../../core/codes.ts'
 import { formatGuestName } from '../../../core/format.ts'
 import type { Surroundings } from '../../../core/guests/applications/excuses.ts'
+import { listWatched } from '../../../core/guests/applications/health.ts'
 import { findRebootToStop, getRebootTimeoutS, isRebootOutstanding } from '../../../core/guests/applications/reboot.ts'
 import { decideRestart, type RestartDecision } from '../../../core/guests/applications/restart.ts'
 import {
@@ -146,6 +147,12 @@ export class ApplicationRestarts {
     const { decision } = this.#decideOrder(guest, await this.#checkOrder(guest))
     if ('hold' in decision) return { hold: decision.hold, warnings: [] }
     return { warnings: this.listWarnings(guest) }
+  }
+
+  isAnswering(guest: GuestModel): boolean {
+    const watched = this.#tracker.get(guest)
+    const outcomes = listWatched(watched).map(({ id }) => watched.observations.health[id]?.reply.outcome)
+    return outcomes.length > 0 && outcomes.every((outcome) => outcome === 'answered')
   }
 
   listWarnings(guest: GuestModel): readonly string[] {
