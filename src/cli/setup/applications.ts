@@ -8,8 +8,12 @@ const DISCOVER_PATH = ['applications', 'discover']
 export function chooseApplicationDiscovery(session: SetupSession, hadCluster: boolean): Offer[] {
   const { dialogue, draft, options } = session
   if (options.watchApplications !== undefined) draft.set(DISCOVER_PATH, options.watchApplications)
-  const isUnattended = options.yes === true || !dialogue.canPrompt
-  if (hadCluster || isUnattended || session.visitedClusters.size === 0 || draft.get(DISCOVER_PATH) !== undefined)
+  if (
+    hadCluster ||
+    !dialogue.isAttended ||
+    session.visitedClusters.size === 0 ||
+    draft.get(DISCOVER_PATH) !== undefined
+  )
     return []
   return [
     {

@@ -100,6 +100,11 @@ export class Dialogue {
     return this.#prompts !== undefined
   }
 
+  /** Whether a person answers the questions. `--yes` marks a script, even on a terminal. */
+  get isAttended(): boolean {
+    return this.canPrompt && this.options.yes !== true
+  }
+
   has(option: keyof SetupOptions): boolean {
     return this.#unusedOptions[option] !== undefined
   }

@@ -16,7 +16,7 @@ import { SetupSession } from './session.ts'
 
 /** Reports whether a person is there to wait for the running watchdog, and to answer for it. */
 export function mayAskRunningWatchdog({ dialogue, options }: SetupSession): boolean {
-  return dialogue.canPrompt && options.yes !== true && options.start !== false
+  return dialogue.isAttended && options.start !== false
 }
 
 /** Saves the first configuration, and goes on with the questions that need a running watchdog. */

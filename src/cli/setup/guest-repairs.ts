@@ -19,8 +19,7 @@ export function chooseGuestRepairs(session: SetupSession, hadCluster: boolean): 
   if (options.resetHungVms !== undefined) draft.set(RESET_PATH, options.resetHungVms)
   if (options.startFailedServices !== undefined) draft.set(SERVICES_PATH, options.startFailedServices)
   if (options.agentPrivileges !== undefined) draft.set(['guests', 'agentPrivileges'], options.agentPrivileges)
-  const isUnattended = options.yes === true || !dialogue.canPrompt
-  if (hadCluster || isUnattended || session.visitedClusters.size === 0 || draft.get(RESTART_PATH) !== undefined)
+  if (hadCluster || !dialogue.isAttended || session.visitedClusters.size === 0 || draft.get(RESTART_PATH) !== undefined)
     return []
   const coversServices = draft.get(SERVICES_PATH) === undefined
   // The required privileges follow from the configuration, so the proposal is entered before the question is asked.

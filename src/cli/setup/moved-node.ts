@@ -50,14 +50,14 @@ export async function followReportedMoves(session: SetupSession, { name, survey 
  * be probed on another network on purpose.
  */
 export async function offerEndpointAddresses(session: SetupSession, { name }: ConnectedCluster): Promise<void> {
-  const { dialogue, options } = session
+  const { dialogue } = session
   for (const node of listKnownNodes(session.configuration()).filter(({ cluster }) => cluster === name)) {
     const { address = node.address } = node.host ?? {}
     if (address === node.address || isIP(address) === 0) continue
     const answering = await findAnsweringAddress({ host: address, port: parseHostAndPort(node.url).port })
     if (answering !== undefined || !(await isNodeAt(node, node.url))) continue
     const asProbed = { ...node, address }
-    if (options.yes === true || !dialogue.canPrompt) {
+    if (!dialogue.isAttended) {
       const remedy = `If it has moved, run \`${session.command('setup proxmox')}\` in a terminal.`
       dialogue.print(
         'warning',
@@ -89,12 +89,12 @@ async function followMove(session: SetupSession, sighting: Sighting): Promise<st
 }
 
 /** A clone has the name and the certificate of its original, but must not get the original's outlets. */
-async function confirmMove({ dialogue, options }: SetupSession, node: KnownNode, to: string, answersAtOld: boolean) {
+async function confirmMove({ dialogue }: SetupSession, node: KnownNode, to: string, answersAtOld: boolean) {
   const finding = `${to} has the name and the certificate of ${node.name}`
   if (answersAtOld)
     dialogue.print('warning', `${finding}, but ${node.address} still answers. It may be a clone, or a second address.`)
   else dialogue.print('plain', `${finding}, which no longer answers at ${node.address}.`)
-  if (options.yes === true || !dialogue.canPrompt) return !answersAtOld
+  if (!dialogue.isAttended) return !answersAtOld
   return dialogue.confirm(`Has ${node.name} moved from ${node.address} to ${to}?`, !answersAtOld)
 }
 

@@ -105,7 +105,7 @@ export async function passSettingsToNodes(session: SetupSession, before: Configu
   if (after.nodes.hosts.every((host) => render(before, host) === render(after, host))) return
   const subcommand = suggestedCommands.has(INSTALL_COMMAND) ? 'install' : 'configure'
   const command = `nodes ${subcommand} --all`
-  if (dialogue.canPrompt && options.yes !== true && options.start !== false) {
+  if (dialogue.isAttended && options.start !== false) {
     dialogue.print('plain', 'The node package needs the new settings too.')
     if ((await runNodePackageCommand(cli, subcommand, [], { all: true })) === 'ok') {
       suggestedCommands.delete(command)

@@ -79,8 +79,8 @@ export function applyRingOption({ draft }: SetupSession, ring: string): void {
 }
 
 /** Only an answer changes how an existing site rings. A refusal is written too, so that the offer is not repeated. */
-async function offerRingingWhenNeeded({ dialogue, draft, options }: SetupSession): Promise<void> {
-  if (options.yes === true || !dialogue.canPrompt || draft.get(RING_PATH) !== undefined) return
+async function offerRingingWhenNeeded({ dialogue, draft }: SetupSession): Promise<void> {
+  if (!dialogue.isAttended || draft.get(RING_PATH) !== undefined) return
   dialogue.print(
     'plain',
     'Every critical alert rings now, even if the failure is repaired without you. The watchdog can report such a failure quietly, and ring if nothing will repair it, if it lasts 15 minutes, or if it keeps coming back.',

@@ -19,7 +19,7 @@ export async function chooseOwnGuest(session: SetupSession, mayAsk: boolean): Pr
   // Only simulated hosts have loopback addresses.
   if (isAnswered || hosts.every(({ levels, address }) => levels.length === 0 || address.startsWith('127.'))) return
   const problem = `The watchdog runs in a ${guest}, and does not power-cycle a host that may carry it.`
-  if (!dialogue.canPrompt || options.yes === true) {
+  if (!dialogue.isAttended) {
     const remedy = 'Say where it runs with --runs-in ID, --runs-in none or --runs-on HOST, or pass --accept-self-cut.'
     return dialogue.print('warning', `${problem} ${remedy}`)
   }

@@ -7,10 +7,10 @@ const PATH = ['alerts', 'quietHours']
 
 /** Sets `alerts.quietHours` from its option. Without the option, it asks only a person who has a channel. */
 export async function chooseQuietHours(session: SetupSession): Promise<void> {
-  const { dialogue, options } = session
+  const { dialogue } = session
   if (!dialogue.has('quietHours')) {
     const hasChannel = session.configuration().alerting.channels.length > 0
-    if (options.yes === true || !dialogue.canPrompt || !hasChannel) return
+    if (!dialogue.isAttended || !hasChannel) return
   }
   dialogue.print('plain', describeEffect(session))
   await session.attempt(() => askForQuietHours(session))

@@ -6,7 +6,7 @@ import { type SetupResult, type SetupSession, setupFailure } from '../session.ts
 import { offerButtons } from './buttons.ts'
 import { addEntry, buildChannelEntry } from './entry.ts'
 import { type ChannelAnswer, ChannelForm } from './form.ts'
-import { confirmFirstRing, findRingAdvice, mayRing, sendTestMessage } from './test-messages.ts'
+import { confirmFirstRing, findRingAdvice, sendTestMessage } from './test-messages.ts'
 
 /** `unencryptedAddress` is set if the test failed for want of TLS, and the channel may do without. */
 type TestResult = SetupResult<{ name?: string }> & { readonly unencryptedAddress?: string }
@@ -16,7 +16,7 @@ type Attempt = { readonly answer: ChannelAnswer; readonly result: TestResult }
 export async function addChannel(session: SetupSession, isOptional: boolean): Promise<{ readonly name?: string }> {
   const form = new ChannelForm(session.dialogue)
   let previous: Attempt | undefined
-  if (mayRing(session))
+  if (session.dialogue.isAttended)
     session.dialogue.print('plain', 'A new channel is tested with a ring, so set your phone as you do at night.')
   const added = await session.attempt<{ name?: string }>(async () => {
     const answer = previous === undefined ? await form.ask(isOptional) : await askAfterFailure(session, form, previous)

@@ -7,7 +7,7 @@ import type { Result } from '../../../core/result.ts'
 import { type NtfySettings, ntfyDriver } from '../../../drivers/channels/ntfy/driver.ts'
 import { generateTopic, isGeneratedTopic, tryRevealTopic } from '../../../drivers/channels/ntfy/topics.ts'
 import type { SetupSession } from '../session.ts'
-import { getChannel, mayRing, openChannel, SEND_TIMEOUT_MS } from './test-messages.ts'
+import { getChannel, openChannel, SEND_TIMEOUT_MS } from './test-messages.ts'
 import { awaitTestPress } from './test-press.ts'
 
 const WHO_CAN_PRESS: Readonly<Record<string, string>> = {
@@ -28,7 +28,7 @@ export async function offerButtons(session: SetupSession, name: string): Promise
   const channel = getChannel(session, name)
   const resolved = resolveChannel(channel)
   const index = draft.entries(['channels']).findIndex((entry) => entry.name === name)
-  if (!mayRing(session) || index < 0 || !resolved.ok || resolved.driver.findButtonProblem === undefined) return
+  if (!dialogue.isAttended || index < 0 || !resolved.ok || resolved.driver.findButtonProblem === undefined) return
   const { driver, settings } = resolved
   dialogue.print(
     'plain',

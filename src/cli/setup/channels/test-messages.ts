@@ -40,14 +40,10 @@ export function openChannel(session: SetupSession, name: string) {
   return createConfiguredChannel(getChannel(session, name))
 }
 
-/** A script never wakes anyone. */
-export function mayRing({ dialogue, options }: SetupSession): boolean {
-  return dialogue.canPrompt && options.yes !== true
-}
-
 /** Returns how to let the channel's rings through at night, or undefined if it must not get a test ring now. */
 export async function findRingAdvice(session: SetupSession, name: string): Promise<string | undefined> {
-  if (!mayRing(session)) return undefined
+  // A script never wakes anyone.
+  if (!session.dialogue.isAttended) return undefined
   const { notifier, policy } = await openChannel(session, name)
   await notifier.close()
   return policy.ringAdvice
