@@ -81,23 +81,14 @@ export class GuestService {
       return answerApplications(targets, { ...this.#deps, journal: this.#deps }, by)
     },
     answer: (requests, by) => {
-      const targets = []
-      for (const request of listDistinctGuests(requests)) {
-        const found = this.#findGuest(request)
-        if (!found.ok) return found
-        const answers = requests.filter(({ cluster, guest }) => cluster === request.cluster && guest === request.guest)
-        targets.push({ tracker: found.monitor.applications, guest: found.guest, answers })
-      }
+      const found = this.#findTargets(requests)
+      if (!found.ok) return found
+      const targets = found.targets.map(({ tracker, guest, requests: answers }) => ({ tracker, guest, answers }))
       return answerApplications(targets, { ...this.#deps, journal: this.#deps }, by)
     },
     allowRestarts: (requests, by) => {
-      const targets = []
-      for (const request of listDistinctGuests(requests)) {
-        const found = this.#findGuest(request)
-        if (!found.ok) return found
-        targets.push({ tracker: found.monitor.applications, guest: found.guest })
-      }
-      return allowRestarts(targets, { ...this.#deps, journal: this.#deps }, by)
+      const found = this.#findTargets(requests)
+      return found.ok ? allowRestarts(found.targets, { ...this.#deps, journal: this.#deps }, by) : found
     },
     previewRestart: async (request) => {
       const found = this.#findGuest(request)
@@ -246,8 +237,15 @@ export class GuestService {
     }
     this.#runningMonitors.set(watch, { monitor, stop })
   }
-}
 
-function listDistinctGuests(requests: readonly GuestOrderRequest[]): GuestOrderRequest[] {
-  return [...new Map(requests.map((each) => [`${each.cluster}/${each.guest}`, each])).values()]
+  /** Returns each guest once, with the requests that name it. It fails if one of the guests is unknown. */
+  #findTargets<Request extends GuestOrderRequest>(requests: readonly Request[]) {
+    const targets = []
+    for (const group of Map.groupBy(requests, ({ cluster, guest }) => `${cluster}/${guest}`).values()) {
+      const found = this.#findGuest(group[0] as Request)
+      if (!found.ok) return found
+      targets.push({ tracker: found.monitor.applications, guest: found.guest, requests: group })
+    }
+    return { ok: true, targets } as const
+  }
 }
