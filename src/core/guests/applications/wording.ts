@@ -7,5 +7,5 @@ export function describeUnanswered(count: number): string {
 }
 
 export function adviseOnUnanswered(count: number): string {
-  return `${describeUnanswered(count)} Choose in the watchdog’s web UI, or run \`proxmox-watchdog setup act\`.`
+  return `${describeUnanswered(count)} Run \`proxmox-watchdog setup act\`.`
 }
