@@ -1,5 +1,8 @@
 import type { Failure, Result } from '../core/result.ts'
 
+export const BUTTON_KEY_BYTES = 16
+export const BUTTON_KEY_PATTERN = /^[0-9a-f]{32}$/
+
 /** A button under a message. Its key is a secret of 32 hexadecimal digits, and is all that a press sends back. */
 export type Button = { readonly label: string; readonly key: string }
 

@@ -39,7 +39,7 @@ export type AlertPolicy = {
   readonly pageUrl?: string
 }
 
-/** What the buttons of a channel's messages may do. `repair` includes `acknowledge`. */
+/** The mode limits what the buttons of a channel may do. `repair` includes `acknowledge`. */
 export type ButtonMode = 'acknowledge' | 'repair'
 
 export type ChannelPolicy = {

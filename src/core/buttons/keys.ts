@@ -14,7 +14,7 @@ export type RemedyTarget = {
 }
 export type Remedy = { readonly order: GuestRemedy; readonly target: RemedyTarget }
 
-/** What a button does. It lives for as long as one of its `incidents` fires. */
+/** An offer is the order behind a button. It lives for as long as one of its `incidents` fires. */
 export type Offer = { readonly incidents: readonly number[] } & (
   | Remedy
   | { readonly order: 'acknowledge' | 'cancel-restart'; readonly target?: undefined }

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import type { Result } from '../../../core/result.ts'
-import type { PressReader } from '../../../ports/buttons.ts'
+import { BUTTON_KEY_BYTES, type PressReader } from '../../../ports/buttons.ts'
 import type { SetupSession } from '../session.ts'
 import { buildTestMessage, openChannel, SEND_TIMEOUT_MS } from './test-messages.ts'
 
@@ -11,7 +11,7 @@ export async function awaitTestPress(session: SetupSession, name: string): Promi
   try {
     const { presses } = notifier
     if (presses === undefined) return { ok: false, sentence: 'the channel cannot receive presses' }
-    const key = randomBytes(16).toString('hex')
+    const key = randomBytes(BUTTON_KEY_BYTES).toString('hex')
     const message = { ...buildTestMessage(session), title: 'Press the button to finish the setup' }
     const request = { message, isPlainText: false, buttons: [{ label: 'Test', key }] }
     const sent = await notifier.send(request, AbortSignal.timeout(SEND_TIMEOUT_MS))

@@ -3,7 +3,7 @@ import { createFullBucket, msUntilNextToken, takeToken } from '../../../core/ale
 import { parseJsonObject } from '../../../core/json.ts'
 import type { Result } from '../../../core/result.ts'
 import type { HttpFailure, HttpResponse } from '../../../io/http-client/call.ts'
-import type { Press, PressReader, PressReadResult } from '../../../ports/buttons.ts'
+import { BUTTON_KEY_PATTERN, type Press, type PressReader, type PressReadResult } from '../../../ports/buttons.ts'
 import { truncate } from '../format.ts'
 import type { NtfySettings } from './driver.ts'
 import { callServer, SILENT_PRIORITY, type TopicCredentials, toStatusFailure, withCredentials } from './requests.ts'
@@ -21,7 +21,6 @@ const LOOK_BACK = '6m'
 /** This is more than one response can hold. */
 const MAX_SEEN_IDS = 5000
 const MAX_ANSWER_LENGTH = 1000
-const KEY_PATTERN = /^[0-9a-f]{32}$/
 
 type PostedKey = { readonly id: string; readonly key: string; readonly timeS: number }
 
@@ -143,7 +142,7 @@ class KeyStream {
     const { event, id, time, message } = parseJsonObject(line) ?? {}
     if (typeof id !== 'string' || typeof time !== 'number') return
     if (event === 'open') this.openedS = time
-    const isKey = event === 'message' && typeof message === 'string' && KEY_PATTERN.test(message)
+    const isKey = event === 'message' && typeof message === 'string' && BUTTON_KEY_PATTERN.test(message)
     if (isKey && !this.#seenIds.has(id)) this.newKeys.set(id, { id, key: message, timeS: time })
   }
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import type { Result } from '../../../core/result.ts'
-import type { Press, PressReader, PressReadResult } from '../../../ports/buttons.ts'
+import { BUTTON_KEY_PATTERN, type Press, type PressReader, type PressReadResult } from '../../../ports/buttons.ts'
 import { catchMissingSecret } from '../outcome.ts'
 import { findButtonProblem, mayPress } from './access.ts'
 import { callBot, type TelegramClient } from './client.ts'
@@ -14,7 +14,7 @@ const PRESS_LIFETIME_MS = 150_000
 /** See https://core.telegram.org/bots/api#callbackquery. A client can send `data` that no button has. */
 const callbackQuerySchema = z.object({
   id: z.string(),
-  data: z.string().regex(/^[0-9a-f]{32}$/),
+  data: z.string().regex(BUTTON_KEY_PATTERN),
   from: z.object({ id: z.int() }),
   message: z.object({
     chat: z.object({ id: z.int(), username: z.string().optional() }),

@@ -16,7 +16,7 @@ import { findIncidentProblem, listRelatedIncidentIds, problemGroupName } from '.
 import type { AlertTransaction } from '../transaction-runner.ts'
 import { listFiring, listKeys, saveKey } from './keys.ts'
 
-// Whoever presses a button goes back to sleep. This file tells them if the problem has not gone away.
+// This file notifies the owner if a problem outlasts the press of a button.
 
 /** A restart and a reset report their own failure, with its details. They get this much time to do so first. */
 const OWN_REPORT_MS = 3 * MINUTE_MS

@@ -5,7 +5,7 @@ import { isRinging, type ReportContent } from '../../../core/alerts/delivery/com
 import { BUTTON_LABELS, type Offer } from '../../../core/buttons/keys.ts'
 import { chooseOffers, type OfferContext } from '../../../core/buttons/offers.ts'
 import { isUrgentRole } from '../../../core/problems/grouping/members.ts'
-import type { Button, PressReader } from '../../../ports/buttons.ts'
+import { BUTTON_KEY_BYTES, type Button, type PressReader } from '../../../ports/buttons.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { OutgoingMessage } from '../delivery/prepare.ts'
 import { listReceivers } from '../problems/messages.ts'
@@ -22,7 +22,6 @@ type ButtonServiceDeps = PressDeps & {
   readonly sendNotice: (channel: string, content: ReportContent) => void
 }
 
-const KEY_BYTES = 16
 const INSPECT_EVERY_MS = 30_000
 
 /** Gives messages their buttons, and listens on each channel for as long as it has a live key. */
@@ -102,7 +101,7 @@ export class ButtonService {
   }
 
   #makeKey(tx: AlertTransaction, channel: string, offer: Offer): string {
-    const key = randomBytes(KEY_BYTES).toString('hex')
+    const key = randomBytes(BUTTON_KEY_BYTES).toString('hex')
     const hash = hashKey(key)
     saveKey(tx, { hash, channel, offer, madeMs: tx.nowMs, pressIds: [] })
     tx.afterCommit(() => {
