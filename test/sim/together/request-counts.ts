@@ -1,12 +1,36 @@
 import type { Site } from './site.ts'
 
-/** Counts the requests that Proxmox serves from now on, and those of them that read a journal. */
+/**
+ * The CPU time in milliseconds that pveproxy and pvedaemon of Proxmox VE 9.2 took for one request, on a new connection.
+ * The price of one service's state is not measured: it is one of the 23 runs of `systemctl` that the list takes.
+ */
+const PRICES_MS: readonly (readonly [RegExp, number])[] = [
+  [/\/services$/, 802],
+  [/\/services\/[^/]+\/state$/, 9 + 793 / 23],
+  [/\/lxc$/, 128],
+  [/\/nodes\/[^/]+\/storage$/, 67],
+  [/\/disks\/list$/, 51],
+  [/\/journal$/, 47],
+  [/\/network$/, 31],
+  [/\/cluster\/status$/, 16],
+  [/\/(?:current|replication|qdevice)$/, 12],
+  [/\/(?:resources|status|zfs)$/, 11],
+  [/\/(?:version|tasks|config\/nodes)$/, 7],
+]
+const USUAL_PRICE_MS = 10
+
+/** The limit for a minute of requests to an idle single node that carries the watchdog. */
+export const MAX_LONE_NODE_COST_MS = 700
+
+/** Counts the requests that Proxmox serves from now on, those of them that read a journal, and what they cost it. */
 export function countRequests({ api }: Site) {
-  const counts = { all: 0, journal: 0 }
+  const counts = { all: 0, journal: 0, costMs: 0 }
   const serve = api.serve.bind(api)
   api.serve = (host, request, ...rest) => {
     counts.all += 1
-    if (request.url?.includes('/journal')) counts.journal += 1
+    const [path = ''] = (request.url ?? '').split('?')
+    if (path.endsWith('/journal')) counts.journal += 1
+    counts.costMs += PRICES_MS.find(([pattern]) => pattern.test(path))?.[1] ?? USUAL_PRICE_MS
     return serve(host, request, ...rest)
   }
   return counts

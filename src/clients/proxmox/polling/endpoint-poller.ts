@@ -10,9 +10,10 @@ import type {
   SectionValues,
   TimedReading,
 } from '../../../core/cluster/types.ts'
-import { HOUR_MS } from '../../../core/time.ts'
+import { HOUR_MS, type Instant } from '../../../core/time.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Endpoint } from '../api/endpoint.ts'
+import { isLoneNode, SPARED_SECTIONS } from './lone-node.ts'
 import { getSectionLane, initialDelayMs, isClusterWide, sectionIntervalMs } from './schedule.ts'
 import type { SectionOutcome, SectionReader } from './section.ts'
 import { createSectionReaders } from './sections.ts'
@@ -215,7 +216,7 @@ export class EndpointPoller {
     }
     const shared = section === 'resources' ? this.#deps.findSharedResources?.(this) : undefined
     if (shared !== undefined) this.#readings = { ...this.#readings, resources: shared }
-    const failure = shared === undefined ? await this.#poll(task) : undefined
+    const failure = shared === undefined ? await this.#poll(task, this.#findAloneAt()) : undefined
     const delayMs =
       section === 'status' && this.#consecutiveFailures >= FAILURES_BEFORE_BACKOFF
         ? 2 * pollMs
@@ -224,7 +225,16 @@ export class EndpointPoller {
     return true
   }
 
-  async #poll(task: PollTask): Promise<ApiFailure | undefined> {
+  #isAlone(): boolean {
+    return isLoneNode(this.#readings.status?.value, this.#readings.ha?.value)
+  }
+
+  #findAloneAt(): Instant | undefined {
+    const isKnown = this.#errors.status === undefined && this.#errors.ha === undefined
+    return isKnown && this.#isAlone() ? this.#readings.status?.at : undefined
+  }
+
+  async #poll(task: PollTask, aloneAt?: Instant): Promise<ApiFailure | undefined> {
     const { section } = task.reader
     task.startedSequence += 1
     const sequence = task.startedSequence
@@ -233,14 +243,17 @@ export class EndpointPoller {
       request: (request) => this.endpoint.call(request, { section }),
       now: () => this.#deps.clock.now(),
       resources: this.#readings.resources?.value,
+      aloneAt,
     })
     const failure = outcome.ok ? undefined : outcome.code
     // The result is discarded if a newer request has already completed or the poll was cancelled.
     if (sequence < task.appliedSequence || this.#closed || failure === 'aborted') return failure
     task.appliedSequence = sequence
+    const wasAlone = this.#isAlone()
     if (section === 'status') this.#updateReachability(outcome as SectionOutcome<ClusterStatus>)
     this.#applyOutcome(section, outcome)
     if (section === 'status') this.#deps.onStatus()
+    if (wasAlone && !this.#isAlone()) void this.refresh(SPARED_SECTIONS)
     return failure ?? (outcome.ok && 'partialFailure' in outcome ? outcome.partialFailure?.code : undefined)
   }
 

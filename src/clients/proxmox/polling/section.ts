@@ -11,6 +11,11 @@ export type PollContext = {
   readonly now: () => Instant
   /** The most recent result of `GET /cluster/resources` from the polled node. */
   readonly resources?: Resources
+  /**
+   * When the node last reported that it has neither a cluster nor HA. It is undefined if that is not known, and for a
+   * refresh, which always sends every request.
+   */
+  readonly aloneAt?: Instant
 }
 
 /**

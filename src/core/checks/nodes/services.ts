@@ -59,16 +59,34 @@ const isApiService = (name: string) => API_SERVICES.some((service) => service ==
 const isRunning = ({ state }: ServiceState) => state === 'running' || state.startsWith('reload')
 
 function listEssentialServices({ services }: NodeModel, { nodes, ha }: ClusterModel): readonly ServiceState[] {
-  const allServices = services?.fresh === true ? services.value : []
-  const hasRunningTimeService = allServices.some(
+  const roles = { hasPeers: nodes.length > 1, mayUseHa: ha?.value.services.length !== 0 }
+  const needed = selectNeededServices(services?.fresh === true ? services.value : [], roles)
+  return needed.filter(({ unitState }) => !DISABLED_UNIT_STATE.test(unitState))
+}
+
+/**
+ * Returns the services whose change would matter on a node without a cluster or HA. Disabled ones are included, because
+ * they can be enabled. pveproxy and pvedaemon are left out while they run, because the answer about any other service
+ * passes through both.
+ */
+export function listServicesOfLoneNode(services: readonly ServiceState[]): readonly ServiceState[] {
+  const needed = selectNeededServices(services, { hasPeers: false, mayUseHa: false })
+  return needed.filter((service) => !(['pveproxy', 'pvedaemon'].includes(service.name) && isRunning(service)))
+}
+
+function selectNeededServices(
+  services: readonly ServiceState[],
+  { hasPeers, mayUseHa }: { readonly hasPeers: boolean; readonly mayUseHa: boolean },
+): readonly ServiceState[] {
+  const hasRunningTimeService = services.some(
     (service) => IMPACT_BY_SERVICE.get(service.name) === CLOCK_DRIFT_IMPACT && isRunning(service),
   )
-  return allServices.filter((service) => {
-    const { name, unitState } = service
-    if (!IMPACT_BY_SERVICE.has(name) || DISABLED_UNIT_STATE.test(unitState)) return false
+  return services.filter((service) => {
+    const { name } = service
+    if (!IMPACT_BY_SERVICE.has(name)) return false
     // corosync is enabled on every node, but starts only in a cluster.
-    if (name === 'corosync') return nodes.length > 1
-    if (name.startsWith('pve-ha-')) return ha?.value.services.length !== 0
+    if (name === 'corosync') return hasPeers
+    if (name.startsWith('pve-ha-')) return mayUseHa
     return IMPACT_BY_SERVICE.get(name) !== CLOCK_DRIFT_IMPACT || !hasRunningTimeService || isRunning(service)
   })
 }

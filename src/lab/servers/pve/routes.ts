@@ -69,7 +69,7 @@ import {
 } from './power-handlers.ts'
 import { rebootGuest, stopTask } from './reboot-handlers.ts'
 import { listResources } from './resource-handlers.ts'
-import { handleServiceStart, listServices } from './service-handlers.ts'
+import { getServiceState, handleServiceStart, listServices } from './service-handlers.ts'
 import {
   deleteSnapshot,
   listSnapshots,
@@ -141,6 +141,7 @@ const GET_ROUTES: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/journal': getJournal,
   '/nodes/{node}/rrddata': getNodeRrdData,
   '/nodes/{node}/services': listServices,
+  '/nodes/{node}/services/{service}/state': getServiceState,
   '/nodes/{node}/disks/list': listDisks,
   '/nodes/{node}/disks/smart': getSmart,
   '/nodes/{node}/disks/zfs': listZfsPools,

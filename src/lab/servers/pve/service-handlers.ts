@@ -9,11 +9,20 @@ const INACTIVE_SERVICES = ['ksmtuned', 'syslog', 'systemd-timesyncd']
 
 const listServiceNames = (call: ApiCall) => NODE_SERVICES.filter((name) => name !== 'qmeventd' || isVersion9(call))
 
-export const listServices: RouteHandler = (call) => {
-  return listServiceNames(call).map((name) => {
-    const [state, active, unit] = serviceState(call, name)
-    return { service: name, name, desc: name, state, 'active-state': active, 'unit-state': unit }
-  })
+export const listServices: RouteHandler = (call) => listServiceNames(call).map((name) => buildServiceRow(call, name))
+
+export const getServiceState: RouteHandler = (call) => buildServiceRow(call, requireService(call))
+
+function buildServiceRow(call: ApiCall, name: string) {
+  const [state, active, unit] = serviceState(call, name)
+  return { service: name, name, desc: name, state, 'active-state': active, 'unit-state': unit }
+}
+
+function requireService(call: ApiCall): string {
+  const { service = '' } = call.parameters
+  if (listServiceNames(call).includes(service)) return service
+  const errors = { service: `value '${service}' does not have a value in the enumeration` }
+  throw new PveHttpError(400, 'Parameter verification failed.', { errors })
 }
 
 function serviceState({ node, cluster }: ApiCall, name: string): readonly string[] {
@@ -26,11 +35,7 @@ function serviceState({ node, cluster }: ApiCall, name: string): readonly string
 
 /** The request succeeds even if the start fails. Only the task shows that. */
 export const handleServiceStart: RouteHandler = (call) => {
-  const { service = '' } = call.parameters
-  if (!listServiceNames(call).includes(service)) {
-    const errors = { service: `value '${service}' does not have a value in the enumeration` }
-    throw new PveHttpError(400, 'Parameter verification failed.', { errors })
-  }
+  const service = requireService(call)
   const status = startService(call.node, service) ? 'OK' : `command 'systemctl start ${service}' failed: exit code 1`
   return startTask(call, 'srvstart', service, 1_000, status)
 }

@@ -5,6 +5,7 @@ import { deepTest, sample } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { MINUTE } from '../../setup.ts'
 import { openSite } from '../open-faults/known-failure.ts'
+import { countRequests, MAX_LONE_NODE_COST_MS } from '../request-counts.ts'
 import { isRing } from '../sites/arrivals.ts'
 import type { SiteSpec } from '../sites/traits.ts'
 
@@ -314,4 +315,14 @@ describe('starting a failed service', () => {
     expect(night.site.diary.filter((line) => line.includes('service-would-start'))).toHaveLength(1)
     expect([night.alert('pvestatd'), night.countStarts()]).toEqual(['firing', 0])
   })
+})
+
+test('a single node that carries the watchdog stays within its cost, and a failure that its journal loses is reported within six minutes', async () => {
+  const night = await open({ ...LONE, watchdog: 'guest' }, withoutConsent)
+  const counts = countRequests(night.site)
+  await night.wait(10)
+  expect(counts.costMs / 10).toBeLessThan(MAX_LONE_NODE_COST_MS)
+  night.site.cluster.nodes[0].health.stoppedServices.set('pvescheduler', 'crashed')
+  await night.wait(6)
+  expect(night.text()).toContain('systemctl start pvescheduler')
 })
