@@ -33,6 +33,7 @@ jobs:
         uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           repository: python-kasa/python-kasa
+          ref: a29d0610bacd084a2197a7025cf083d4d2a51b02 # 2026-07-18
           sparse-checkout: tests/fixtures
           path: .cache/python-kasa
           persist-credentials: false
