@@ -146,7 +146,13 @@ test('VMs that a full storage froze are all named, and their problem ends when t
 deepTest(
   'a storage that is still full after its VM has been resumed links to its own part of the runbook',
   async () => {
-    await begin({ nodes: '1', storage: 'nas' })
+    await begin({ nodes: '1', storage: 'nas' }, () => {
+      const { configure } = site.surroundings
+      site.surroundings.configure = (home) => {
+        const configuration = configure(home)
+        return { ...configuration, alerts: { ...configuration.alerts, runbookUrl: 'https://example.org/runbook' } }
+      }
+    })
     await play(1.75, { kind: 'storage-full', storage: 'shared' }, { kind: 'guest-freeze', guest: 'webshop' })
     await play(
       2.75,

@@ -95,7 +95,7 @@ test('with `ring: critical`, an absent plug rings at once and fails the heartbea
   expect(site.watchdog.daemon.checkHealth().reasons).toEqual([expect.stringContaining('power device strip')])
 })
 
-deepTest('a share that no guest needs gets no post for five minutes, and a warning after ten', async () => {
+deepTest('a share that no guest needs fires its alert, and gets no post, also after a restart', async () => {
   const { site, setAway, wait, titles, listFiring } = await openWithShare()
   setAway(true)
   await wait(5)
@@ -109,7 +109,8 @@ deepTest('a share that no guest needs gets no post for five minutes, and a warni
   // A new process does not know at first which storages the guests need.
   site.kill(0)
   await wait(2)
-  expect(titles()).toEqual(['WARNING Storage dumps is not active'])
+  expect(listFiring()).toContain('PveStorageInactive')
+  expect(titles()).toEqual([])
 })
 
 test.each([
