@@ -36,8 +36,9 @@ export function resolveAlerting({
 }
 
 function toChannelConfiguration(parsed: unknown): ChannelConfiguration {
-  const { name, type, local, rate, buttons, ...settings } = parsed as ParsedChannel
-  return { name, type, local, rate, ...(buttons && { buttons }), settings }
+  const { name, type, local, rate, buttons, sends, ...settings } = parsed as ParsedChannel
+  // The default is left out, so that it does not change the digest that the instances of a pair compare.
+  return { name, type, local, rate, ...(buttons && { buttons }), ...(sends === 'problems' && { sends }), settings }
 }
 
 function toHeartbeatConfiguration(parsed: unknown) {

@@ -1,17 +1,17 @@
+import { isHumanFacing } from '../core/alerts/policy.ts'
 import type { ConfigFinding } from './checks/finding.ts'
+import type { ParsedChannel } from './schema/channels.ts'
 import type { ParsedFile } from './schema/configuration.ts'
 
-type Channels = readonly { readonly name: string; readonly type: string }[]
-
-const PROGRAM_CHANNEL_TYPES = ['webhook', 'command', 'alertmanager']
+type Channels = readonly Pick<ParsedChannel, 'name' | 'type' | 'sends'>[]
 
 /**
- * Returns the channel that gets the weekly report. A webhook or a command is chosen only if there is no other channel.
+ * Returns the channel that gets the weekly report. One that feeds a program is chosen only if there is no other channel.
  * Alertmanager takes nothing but alerts.
  */
 export function findReportChannel(report: ParsedFile['report'], channels: Channels): string | undefined {
   const candidates = channels.filter(({ name, type }) => type !== 'alertmanager' && (report?.channel ?? name) === name)
-  return (candidates.find(({ type }) => !PROGRAM_CHANNEL_TYPES.includes(type)) ?? candidates[0])?.name
+  return (candidates.find(({ type, sends }) => isHumanFacing(type, sends)) ?? candidates[0])?.name
 }
 
 export function checkReportSection(report: ParsedFile['report'], channels: Channels): ConfigFinding[] {

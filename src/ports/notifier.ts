@@ -1,5 +1,5 @@
 import type { Message, MessageAlert } from '../core/alerts/message.ts'
-import type { ButtonMode, RateLimit } from '../core/alerts/policy.ts'
+import type { ButtonMode, RateLimit, SendMode } from '../core/alerts/policy.ts'
 import type { Failure, Result } from '../core/result.ts'
 import type { Button, PressReader } from './buttons.ts'
 import type { ServerSetting, SettingsSchema } from './settings.ts'
@@ -134,6 +134,8 @@ export interface ChannelDriver<Settings = unknown> {
    * a test ring, because the program could take it for a real failure.
    */
   readonly ringAdvice?: string
+  /** Set if the channel feeds a program that may lead to a phone. It then has the key `sends`, which `create` gets. */
+  readonly canSendProblems?: true
   /** Set if the service has buttons. Returns what these settings lack for them, if anything, without any request. */
   findButtonProblem?(settings: Settings, mode: ButtonMode): string | undefined
   /** The schemes of the driver's short URLs, without the colon. The list is empty if there is no short form. */
@@ -142,5 +144,5 @@ export interface ChannelDriver<Settings = unknown> {
   /** Returns the settings that name the servers to which the driver connects. */
   listServers(settings: Settings): readonly ServerSetting[]
   /** Loads the implementation and creates the notifier, without sending anything or reading any secret. */
-  create(name: string, settings: Settings): Promise<Notifier>
+  create(name: string, settings: Settings, sends?: SendMode): Promise<Notifier>
 }

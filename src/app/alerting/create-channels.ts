@@ -2,6 +2,7 @@ import type { ChannelConfiguration } from '../../config/alerting.ts'
 import { URL_CHANNEL_TYPE } from '../../config/schema/channels.ts'
 import type { Secret } from '../../config/secret.ts'
 import type { ChannelPolicy, RateLimit } from '../../core/alerts/policy.ts'
+import { LOUDNESS_ADVICE } from '../../drivers/channels/ring-advice.ts'
 import type { ChannelDriver, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { lookUpDriver, REGISTRIES } from '../registry.ts'
 import { findUrlDriver, parseChannelUrl, UrlNotifier } from './url-notifier.ts'
@@ -32,16 +33,17 @@ export async function createChannels(channels: readonly ChannelConfiguration[], 
 type CreatedChannel = { readonly notifier: Notifier; readonly policy: ChannelPolicy }
 
 export async function createConfiguredChannel(channel: ChannelConfiguration): Promise<CreatedChannel> {
-  const { name, type, settings } = channel
+  const { name, type, settings, sends } = channel
   if (type === URL_CHANNEL_TYPE) return createUrlChannel(channel, (settings as { url: Secret }).url)
   const driver = lookUpDriver(REGISTRIES.channels, type)
-  return { notifier: await driver.create(name, settings), policy: buildChannelPolicy(channel, driver) }
+  return { notifier: await driver.create(name, settings, sends), policy: buildChannelPolicy(channel, driver) }
 }
 
 async function createUrlChannel(channel: ChannelConfiguration, url: Secret): Promise<CreatedChannel> {
   const driver = findUrlDriver(url)
   const defaults = driver.ok ? driver.driver : { type: URL_CHANNEL_TYPE, rate: FALLBACK_RATE_LIMIT }
-  return { notifier: await UrlNotifier.create(channel.name, url), policy: buildChannelPolicy(channel, defaults) }
+  const notifier = await UrlNotifier.create(channel.name, url, channel.sends)
+  return { notifier, policy: buildChannelPolicy(channel, defaults) }
 }
 
 /** Returns a channel's driver and its settings. That fails only for a URL that is missing or invalid. */
@@ -60,16 +62,21 @@ export function findButtonProblem(channel: ChannelConfiguration): string | undef
   return driver.findButtonProblem(settings, channel.buttons)
 }
 
-type DriverDefaults = Pick<ChannelDriver, 'type' | 'rate' | 'local' | 'forwardsToWatchdog' | 'ringAdvice'>
+type DriverDefaults = Pick<
+  ChannelDriver,
+  'type' | 'rate' | 'local' | 'forwardsToWatchdog' | 'ringAdvice' | 'canSendProblems'
+>
 
 function buildChannelPolicy(channel: ChannelConfiguration, defaults: DriverDefaults): ChannelPolicy {
+  const leadsToPhone = defaults.canSendProblems && channel.sends === 'problems'
   return {
     name: channel.name,
     type: defaults.type,
     local: channel.local ?? defaults.local ?? false,
     forwardsToWatchdog: defaults.forwardsToWatchdog ?? false,
-    ringAdvice: defaults.ringAdvice,
+    ringAdvice: leadsToPhone ? LOUDNESS_ADVICE : defaults.ringAdvice,
     buttons: findButtonProblem(channel) === undefined ? channel.buttons : undefined,
+    sends: channel.sends,
     rate: channel.rate ?? defaults.rate,
   }
 }

@@ -1,4 +1,5 @@
 import { MissingSecretError, type Revealable } from '../../config/secret.ts'
+import type { SendMode } from '../../core/alerts/policy.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 import { sendFailure } from '../../drivers/channels/outcome.ts'
 import type { ChannelDriver, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
@@ -45,17 +46,19 @@ export function parseUrlSettings(secret: Revealable): unknown {
 export class UrlNotifier implements Notifier {
   readonly name: string
   readonly #url: Revealable
+  readonly #sends: SendMode | undefined
   #delegate: Notifier | undefined
 
-  static async create(name: string, url: Revealable): Promise<UrlNotifier> {
-    const notifier = new UrlNotifier(name, url)
+  static async create(name: string, url: Revealable, sends?: SendMode): Promise<UrlNotifier> {
+    const notifier = new UrlNotifier(name, url, sends)
     await notifier.#ensureDelegate()
     return notifier
   }
 
-  private constructor(name: string, url: Revealable) {
+  private constructor(name: string, url: Revealable, sends: SendMode | undefined) {
     this.name = name
     this.#url = url
+    this.#sends = sends
   }
 
   get type(): string {
@@ -94,7 +97,7 @@ export class UrlNotifier implements Notifier {
     if (this.#delegate !== undefined) return undefined
     const parsed = parseChannelUrl(this.#url)
     if (!parsed.ok) return sendFailure(parsed.code, 'later', parsed.sentence)
-    this.#delegate = await parsed.driver.create(this.name, parsed.settings)
+    this.#delegate = await parsed.driver.create(this.name, parsed.settings, this.#sends)
     return undefined
   }
 }

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Configuration } from '../../config/configuration.ts'
+import { findReportChannel } from '../../config/report.ts'
 import type { Meta, State } from '../../core/state/types.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { NO_LONGER_LEADER } from '../../ports/pair.ts'
@@ -51,6 +52,13 @@ test('the report goes once a week to the first channel that people read, however
   const { sent, runFor } = createSite()
   for (let restart = 0; restart < 28; restart += 1) await runFor(0.5)
   expect(sent).toEqual(['phone Sun Dec 27 2026 09h', 'phone Sun Jan 03 2027 09h'])
+})
+
+test('a webhook with sends: problems counts as a channel that people read', () => {
+  const [script, ...others] = CHANNELS
+  expect(
+    findReportChannel(undefined, [script, { name: 'bridge', type: 'webhook', sends: 'problems' }, ...others]),
+  ).toBe('bridge')
 })
 
 test('a follower sends no report, and sends the missed one once it leads', async () => {

@@ -9,8 +9,8 @@ const NAME_SETTINGS: ReadonlySet<string> = new Set(
 )
 /** The settings for which the schema allows only a few fixed words. */
 const CHOICE_SETTINGS: ReadonlySet<string> = new Set(
-  `drain kind localDisks mode onBatteryWhen onHungReboot onWedged protocol proves severity shutdownBy startBy transport
-  twoNodes undecidedRepairs unmovableGuests whenAlone`.split(/\s+/),
+  `drain kind localDisks mode onBatteryWhen onHungReboot onWedged protocol proves sends severity shutdownBy startBy
+  transport twoNodes undecidedRepairs unmovableGuests whenAlone`.split(/\s+/),
 )
 /** The settings that name one of the drivers. */
 const DRIVER_SETTINGS: ReadonlySet<string> = new Set(['driver', 'type'])

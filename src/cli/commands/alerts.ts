@@ -132,7 +132,10 @@ function addTestCommands(cli: Cli, alerts: Command): void {
     .command('test')
     .description('send a test message through each channel; exits with 0 only if all accept it')
     .option('--channel <name>', 'test only this channel')
-    .option('--ring', 'ring as a critical alert does; command, webhook and alertmanager channels get the ordinary test')
+    .option(
+      '--ring',
+      'ring as a critical alert does; alertmanager channels, and commands and webhooks without `sends: problems`, get the ordinary test',
+    )
     .option('--json', 'print JSON')
     .action(async (options) => {
       const { testChannels } = await import('../alerts.ts')

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { ButtonMode } from '../../core/alerts/policy.ts'
+import type { ButtonMode, SendMode } from '../../core/alerts/policy.ts'
 import { HOUR_MS } from '../../core/time.ts'
 import type { Registries } from '../registry.ts'
 import { duration, entryName, secret } from '../values.ts'
@@ -36,23 +36,32 @@ const buttonsKey = () =>
       'The buttons under a ring on ntfy or Telegram. `acknowledge` can end its reminders or cancel a restart. `repair` can also start, resume, restart or reset the guest that has failed. Default: none.',
     )
 
+const sendsKey = () =>
+  z
+    .enum(['alerts', 'problems'])
+    .optional()
+    .describe(
+      'What a webhook, a command or a `generic://` URL gets. `alerts` sends each alert with its own severity. `problems` is for one that leads to a phone: it sends the posts that a person gets, with the field `loudness` (`ring`, `sound` or `silent`), which a command also finds in WATCHDOG_ALERT_LOUDNESS. Other URLs ignore this key. Default: `alerts`.',
+    )
+
 /**
  * A parsed notification channel. If `type` is `url`, the URL determines which notification service is used. The URL is
  * a secret, so it is not read during parsing.
  */
 export type ParsedChannel = Readonly<
-  z.output<z.ZodObject<ReturnType<typeof commonKeys>>> & { type: string; buttons?: ButtonMode }
+  z.output<z.ZodObject<ReturnType<typeof commonKeys>>> & { type: string; buttons?: ButtonMode; sends?: SendMode }
 >
 
 /** Returns the schema of a channel, which combines the common keys with those of each type. */
 export function channelSchema(channels: Registries['channels']) {
   const variants = Object.values(channels).map((declaration) => {
-    for (const key of ['name', 'type', 'local', 'rate', 'buttons']) {
+    for (const key of ['name', 'type', 'local', 'rate', 'buttons', 'sends']) {
       if (key in declaration.schema.shape) throw new TypeError(`channel ${declaration.type} declares the key ${key}`)
     }
     const type = z.literal(declaration.type).describe('The notification service or protocol to use.')
     const buttons = declaration.findButtonProblem && { buttons: buttonsKey() }
-    return declaration.schema.safeExtend({ ...commonKeys(), type, ...buttons })
+    const sends = declaration.canSendProblems && { sends: sendsKey() }
+    return declaration.schema.safeExtend({ ...commonKeys(), type, ...buttons, ...sends })
   })
   const urlChannelSchema = z.strictObject({
     ...commonKeys(),
@@ -60,6 +69,7 @@ export function channelSchema(channels: Registries['channels']) {
       .literal(URL_CHANNEL_TYPE)
       .describe('Configures the channel from a URL, whose scheme selects the notification service.'),
     buttons: buttonsKey(),
+    sends: sendsKey(),
     url: secret('token').describe(
       'All of the channel’s settings as a single URL, such as `discord://TOKEN@ID`, `ntfy://HOST/TOPIC`, `telegram://TOKEN@telegram?chats=ID`, `gotify://HOST/TOKEN`, `pushover://shoutrrr:TOKEN@USER`, `slack://hook:A-B-C@webhook`, `smtp://USER:PASSWORD@HOST/?from=A&to=B`. The URL contains credentials, so it is treated as a secret.',
     ),

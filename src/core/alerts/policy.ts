@@ -42,6 +42,15 @@ export type AlertPolicy = {
 /** The mode limits what the buttons of a channel may do. `repair` includes `acknowledge`. */
 export type ButtonMode = 'acknowledge' | 'repair'
 
+/** What a webhook or a command gets: each alert, which is the default, or the posts that a person gets. */
+export type SendMode = 'alerts' | 'problems'
+
+/** Reports whether a channel gets the posts for people. The other channels feed a program, and get each alert. */
+export function isHumanFacing(type: string, sends: SendMode | undefined): boolean {
+  if (type === 'webhook' || type === 'command') return sends === 'problems'
+  return type !== 'alertmanager'
+}
+
 export type ChannelPolicy = {
   readonly name: string
   readonly type: string
@@ -55,6 +64,7 @@ export type ChannelPolicy = {
   /** How to let a ring through "Do Not Disturb". Undefined if the channel must not get a test ring. */
   readonly ringAdvice?: string
   readonly buttons?: ButtonMode
+  readonly sends?: SendMode
   readonly rate: RateLimit
 }
 

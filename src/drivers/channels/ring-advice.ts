@@ -8,3 +8,7 @@ export function adviseAllowingApp(app: string): string {
 
 export const QUIET_HOURS_ADVICE =
   'A warning then sounds like a ring, so you need quiet hours (`alerts.quietHours`) to keep warnings for the morning.'
+
+/** The advice for a webhook or a command with `sends: problems`, whose app is unknown. */
+export const LOUDNESS_ADVICE =
+  'Let whatever passes the message on to your phone override "Do Not Disturb" if the field `loudness` is `ring`, and make no sound if it is `silent`.'

@@ -1,6 +1,6 @@
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import type { SenderInfo } from '../../core/alerts/delivery/compose.ts'
-import type { AlertPolicy, ChannelPolicy, ReceiverPolicy } from '../../core/alerts/policy.ts'
+import { type AlertPolicy, type ChannelPolicy, isHumanFacing, type ReceiverPolicy } from '../../core/alerts/policy.ts'
 import { compileRouting, type Routing } from '../../core/alerts/routing/routing.ts'
 import type { ProblemContext } from '../../core/problems/grouping/types.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
@@ -107,8 +107,6 @@ export type AlertingSetup = {
   readonly getQuietHoursMinuteOfDay: (nowMs: number) => number
 }
 
-const MACHINE_READABLE_CHANNEL_TYPES = ['webhook', 'command', 'alertmanager']
-
 export function buildAlertingSetup(
   deps: Pick<
     AlertPathDeps,
@@ -126,7 +124,7 @@ export function buildAlertingSetup(
     routing: compileRouting(policy),
     shouldRemind: deps.shouldRemind,
     site: deps.site,
-    isHumanFacing: (name) => !MACHINE_READABLE_CHANNEL_TYPES.includes(notifiers.get(name)?.type ?? ''),
+    isHumanFacing: (name) => isHumanFacing(notifiers.get(name)?.type ?? '', channels.get(name)?.sends),
     senderInfo: {
       sender,
       timeZone,

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { alertSummaryLine } from '../../../src/cli/render/status.ts'
+import { findLoudness } from '../../../src/drivers/channels/payload.ts'
 import { createOverviewBuilder } from '../../../src/http/page/overview.ts'
 import { buildStatusView } from '../../../src/http/views/status.ts'
 import { addTask, guestTask } from '../../../src/lab/world/cluster/tasks.ts'
@@ -34,6 +35,7 @@ async function open(spec: SiteSpec, alerts = {}, sections = {}) {
   return {
     site,
     wait,
+    audience,
     posts,
     titles: () => posts().map(({ text }) => text.split('\n')[0]?.replace(/^\S+ /, '')),
     rings: () => posts().flatMap(({ text }) => (text.startsWith('🔥') ? text : [])),
@@ -79,6 +81,24 @@ test('a host that stays down rings after 15 minutes, through quiet hours and a r
   site.watchdog.kill()
   await wait(10)
   expect(rings()).toHaveLength(1)
+})
+
+test('a webhook with sends: problems, as the only channel, is silent for a repair and rings for a host that stays down', async () => {
+  const channels = [{ name: 'webhook', type: 'webhook', url: 'http://192.0.2.90/notify', sends: 'problems' }]
+  const quietHours = { ...QUIET_HOURS.quietHours, to: '12:00' }
+  const { site, wait, audience } = await open(LONE, { quietHours }, { channels })
+  const posts = () =>
+    audience.on('webhook').map(({ message }) => `${findLoudness(message, 'problems')}: ${message.title}`)
+  site.act(HANG)
+  await wait(20)
+  expect(posts()).toEqual(['silent: pve1 is down'])
+
+  site.act({ kind: 'break-boot', host: 'pve1', bootCount: 9 })
+  site.act(HANG)
+  await wait(8)
+  site.watchdog.kill()
+  await wait(10)
+  expect(posts().filter((post) => post.startsWith('ring'))).toEqual([expect.stringContaining('pve1 is down')])
 })
 
 test('in dry-run mode, a hang is not called handled', async () => {

@@ -49,8 +49,9 @@ export const commandChannelDriver = {
   local: true,
   schemes: [],
   listServers: () => [],
-  async create(name, settings) {
+  canSendProblems: true,
+  async create(name, settings, sends) {
     const { CommandNotifier } = await import('./notifier.ts')
-    return new CommandNotifier(name, settings)
+    return new CommandNotifier(name, settings, sends)
   },
 } satisfies ChannelDriver<CommandSettings>

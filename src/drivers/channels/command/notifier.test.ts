@@ -8,6 +8,7 @@ import { expectFailure, neverAborted } from '../../../../test/support/drivers/ch
 import { hostileMessage } from '../../../../test/support/drivers/channels/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../../../../test/support/drivers/channels/sample-message.ts'
 import { InMemorySecret } from '../../../config/secret.ts'
+import type { SendMode } from '../../../core/alerts/policy.ts'
 import type { SendRequest } from '../../../ports/notifier.ts'
 import type { CommandSettings } from './driver.ts'
 import { commandChannelDriver } from './driver.ts'
@@ -23,15 +24,19 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(dir, { recursive: true, force: true }))
 
-function channel(body: string, own: Partial<CommandSettings> = {}) {
+function channel(body: string, own: Partial<CommandSettings> = {}, sends?: SendMode) {
   writeFileSync(script, `#!/bin/sh\ndir=${dir}\n${body}\n`)
   chmodSync(script, 0o755)
-  return commandChannelDriver.create('siren', {
-    command: [script, '--loud', '$HOME; x'],
-    env: {},
-    timeout: 20_000,
-    ...own,
-  })
+  return commandChannelDriver.create(
+    'siren',
+    {
+      command: [script, '--loud', '$HOME; x'],
+      env: {},
+      timeout: 20_000,
+      ...own,
+    },
+    sends,
+  )
 }
 
 const rich: SendRequest = { message: sampleMessage(), isPlainText: false }
@@ -58,6 +63,12 @@ describe('a program that works', () => {
       'WATCHDOG_ALERT_TITLE=🔥 CRITICAL pve3 is down',
       '',
     ])
+  })
+
+  it('with sends: problems, the program finds the loudness in its input and in its environment', async () => {
+    const bridge = await channel('cat > $dir/stdin; printf %s "$WATCHDOG_ALERT_LOUDNESS" > $dir/env', {}, 'problems')
+    await bridge.send(rich, neverAborted)
+    expect([JSON.parse(written('stdin')).loudness, written('env')]).toEqual(['ring', 'ring'])
   })
 
   it('the program does not have to read its input, however large it is', async () => {

@@ -1,3 +1,4 @@
+import type { SendMode } from '../../../core/alerts/policy.ts'
 import { formatDurationText } from '../../../core/format.ts'
 import { secretArguments } from '../../../io/process/command-secrets.ts'
 import { lastOutputLine } from '../../../io/process/last-output-line.ts'
@@ -5,7 +6,7 @@ import { type ChildOutcome, runChild } from '../../../io/process/run-child.ts'
 import type { Message, Notifier, NotifyFailure, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import { plainText, titleLine, truncateBytes } from '../format.ts'
 import { catchMissingSecret, sendFailure } from '../outcome.ts'
-import { serializePayload } from '../payload.ts'
+import { findLoudness, type PayloadLoudness, serializePayload } from '../payload.ts'
 import type { CommandSettings } from './driver.ts'
 
 const MAX_OUTPUT_BYTES = 64 * 1024
@@ -26,10 +27,12 @@ export class CommandNotifier implements Notifier {
   readonly type = 'command'
   readonly edits = false
   readonly #settings: CommandSettings
+  readonly #sends: SendMode | undefined
 
-  constructor(name: string, settings: CommandSettings) {
+  constructor(name: string, settings: CommandSettings, sends?: SendMode) {
     this.name = name
     this.#settings = settings
+    this.#sends = sends
   }
 
   send({ message, isPlainText }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
@@ -49,15 +52,16 @@ export class CommandNotifier implements Notifier {
         }
         if (typeof value !== 'string') secrets.push(env[name])
       }
+      const loudness = findLoudness(message, this.#sends)
       const outcome = await runChild({
         command: program,
         args,
-        stdin: `${serializePayload(message, isPlainText)}\n`,
+        stdin: `${serializePayload(message, isPlainText, loudness)}\n`,
         timeoutMs: timeout,
         killGraceMs: KILL_GRACE_MS,
         maxOutputBytes: MAX_OUTPUT_BYTES,
         signal,
-        env: { ...env, ...buildMessageEnv(message) },
+        env: { ...env, ...buildMessageEnv(message, loudness) },
       })
       return classifyExit(outcome, [...secrets, ...secretArguments(args)])
     })
@@ -110,12 +114,13 @@ const TEXT_MAX_BYTES = 32 * 1024
  * Returns the environment variables that describe a message. The values never contain NUL bytes, which environment
  * variables cannot hold.
  */
-export function buildMessageEnv(message: Message): Readonly<Record<string, string>> {
+export function buildMessageEnv(message: Message, loudness?: PayloadLoudness): Readonly<Record<string, string>> {
   const { status, severity, kind, key } = message
   return {
     WATCHDOG_ALERT_TITLE: titleLine(message),
     WATCHDOG_ALERT_STATUS: status,
     WATCHDOG_ALERT_SEVERITY: severity,
+    ...(loudness && { WATCHDOG_ALERT_LOUDNESS: loudness }),
     WATCHDOG_ALERT_KIND: kind,
     WATCHDOG_ALERT_KEY: key,
     WATCHDOG_ALERT_TEXT: truncateBytes(plainText(message), TEXT_MAX_BYTES),

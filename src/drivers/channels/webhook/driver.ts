@@ -82,9 +82,10 @@ export const webhookDriver = {
   schemes: ['generic', 'generic+https', 'generic+http'],
   fromUrl,
   listServers: ({ url }) => [url],
-  async create(name, settings) {
+  canSendProblems: true,
+  async create(name, settings, sends) {
     const { WebhookNotifier } = await import('./notifier.ts')
-    return new WebhookNotifier(name, settings)
+    return new WebhookNotifier(name, settings, sends)
   },
 } satisfies ChannelDriver<WebhookSettings>
 

@@ -1,5 +1,6 @@
 import { createHmac } from 'node:crypto'
 import type { Revealable } from '../../../config/secret.ts'
+import type { SendMode } from '../../../core/alerts/policy.ts'
 import { type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
 import type { Message, Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import { tryDecode } from '../addresses.ts'
@@ -11,7 +12,7 @@ import {
   preventRepeatedPlainTextRetry,
   redactedExcerpt,
 } from '../outcome.ts'
-import { serializePayload } from '../payload.ts'
+import { findLoudness, type PayloadLoudness, serializePayload } from '../payload.ts'
 import type { BodyFormat, WebhookSettings } from './driver.ts'
 
 /** URL segments shorter than this are assumed to be ordinary words such as `hooks`, and are not redacted. */
@@ -26,10 +27,12 @@ export class WebhookNotifier implements Notifier {
   readonly type = 'webhook'
   readonly edits = false
   readonly #settings: WebhookSettings
+  readonly #sends: SendMode | undefined
 
-  constructor(name: string, settings: WebhookSettings) {
+  constructor(name: string, settings: WebhookSettings, sends?: SendMode) {
     this.name = name
     this.#settings = settings
+    this.#sends = sends
   }
 
   send({ message, isPlainText }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
@@ -45,10 +48,11 @@ export class WebhookNotifier implements Notifier {
       }
       const url = reveal(this.#settings.url)
       secrets.push(...secretUrlParts(url))
+      const loudness = findLoudness(message, this.#sends)
       const body =
         form === undefined
-          ? serializePayload(message, isPlainText)
-          : buildCustomBody(form, message, isPlainText, reveal)
+          ? serializePayload(message, isPlainText, loudness)
+          : buildCustomBody(form, message, isPlainText, loudness, reveal)
       const headers = { ...this.#buildHeaders(reveal, body), 'x-watchdog-delivery': message.key }
       const response = await httpCall({
         url,
@@ -110,13 +114,14 @@ const SHORT_FORM_TEXT_LENGTH = 2000
 
 /**
  * Builds the request body for a channel that is configured with a `generic://` URL. The body is either the standard
- * payload plus extra fields, or only the fields that shoutrrr would send. The message field starts with the title,
- * because the receiver may display only that field.
+ * payload plus extra fields, or only the loudness and the fields that shoutrrr would send. The message field starts
+ * with the title, because the receiver may display only that field.
  */
 function buildCustomBody(
   { omitsStandardPayload, titleKey, messageKey, extraFields }: BodyFormat,
   message: Message,
   plain: boolean,
+  loudness: PayloadLoudness | undefined,
   reveal: (value: Revealable) => string,
 ): string {
   const title = titleLine(message)
@@ -126,7 +131,9 @@ function buildCustomBody(
     ...(messageKey === undefined ? [] : [[messageKey, plain ? truncate(text, SHORT_FORM_TEXT_LENGTH) : text]]),
     ...Object.entries(extraFields).map(([name, value]) => [name, reveal(value)]),
   ]
-  const payload = omitsStandardPayload ? {} : (JSON.parse(serializePayload(message, plain)) as object)
+  const payload = omitsStandardPayload
+    ? { loudness }
+    : (JSON.parse(serializePayload(message, plain, loudness)) as object)
   return JSON.stringify(Object.fromEntries([...Object.entries(payload), ...fields]))
 }
 

@@ -11,7 +11,7 @@ import {
   receiverPolicy,
 } from '../../../../test/support/engine/alert-samples.ts'
 import type { AlertSeverity, AlertUpdate, Labels } from '../../../core/alert-catalog/types.ts'
-import type { AlertPolicy } from '../../../core/alerts/policy.ts'
+import type { AlertPolicy, SendMode } from '../../../core/alerts/policy.ts'
 import { DEAD_HOST_INHIBITIONS } from '../../../core/alerts/routing/muting.ts'
 import type { PowerRequest } from '../../../core/state/features/power.ts'
 import { MAX_PROBLEM_MEMBERS, MAX_PROBLEM_RECORDS } from './records.ts'
@@ -98,6 +98,47 @@ test.each(['webhook', 'command', 'alertmanager'])('a channel of the type %s gets
   const names = ['ProxmoxHostDown', 'ProxmoxPowerCycle', 'PveMarginZero']
   const expected = ['firing', 'resolved'].flatMap((event) => names.map((name) => `${event} ${name}`))
   expect(bench.channel('mail').received.toSorted()).toEqual(expected)
+})
+
+/** Reloads the configuration with `mail` as the only channel, which is now a webhook. */
+function reloadAsWebhook(bench: AlertHarness, sends?: SendMode): void {
+  const webhook = Object.assign(bench.channel('mail'), { type: 'webhook' })
+  const policy = { ...bench.policy, channels: [channelPolicy('mail', { sends })] }
+  bench.path.reconfigure({ policy, channels: [webhook] })
+}
+
+test('a webhook with sends: problems gets one post for a problem and one for its end', async () => {
+  const bench = await withFailedHost({}, (each) => reloadAsWebhook(each, 'problems'))
+  await bench.submitAlerts(CYCLE, MARGIN)
+  await recover(bench, CYCLE, MARGIN)
+  expect(posts(bench, 'mail')).toEqual(['pve2 is down', BACK])
+})
+
+test.each([
+  ['added', undefined, 'problems', BACK],
+  ['removed', 'problems', undefined, 'pve2 is down'],
+])('a queued ring and its end arrive although sends: problems is %s in between', async (_, before, after, end) => {
+  const bench = await withFailedHost({}, (each) => {
+    reloadAsWebhook(each, before)
+    each.channel('mail').respond = () => fakeSendFailure('unreachable')
+  })
+  reloadAsWebhook(bench, after)
+  bench.channel('mail').respond = () => ({ ok: true })
+  await bench.advance(2 * MINUTE)
+  await recover(bench)
+  expect(bench.channel('mail').acceptedMessages).toMatchObject([
+    { status: 'firing', severity: 'critical' },
+    { status: 'resolved', title: end },
+  ])
+})
+
+test('a problem stops queueing posts for a webhook that has lost its sends: problems', async () => {
+  const bench = await withFailedHost({}, (each) => reloadAsWebhook(each, 'problems'))
+  reloadAsWebhook(bench)
+  await recover(bench)
+  await bench.advance(MINUTE)
+  expect(bench.channel('mail').received).toEqual(['firing ProxmoxHostDown', 'resolved ProxmoxHostDown'])
+  expect(bench.path.deliveries({ states: ['queued', 'dropped'], limit: 9 })).toEqual([])
 })
 
 test('the loss of quorum and a second dead host each notify again, and every message shows the end', async () => {

@@ -97,11 +97,11 @@ function updateProblem(tx: AlertTransaction, key: number): boolean {
   if (stored === undefined || isFinished(tx, stored)) return false
   const record = advanceProblem(tx, stored)
   const members = loadProblemMembers(tx, record)
-  const { setup, nowMs } = tx
+  const { nowMs } = tx
   const leadMember = members.find(({ hasLeftProblem }) => !hasLeftProblem) ?? members[0]
   const called = new Set<ReceiverPolicy>()
   for (const [channel, storedChannel] of Object.entries(record.channels)) {
-    if (!setup.isPresent(channel)) continue
+    if (!getsProblems(tx, channel)) continue
     const message = buildNextProblemMessage(tx, record, members, channel, [])
     const hold = message && findMessageHold(tx, record, channel, message)
     const channelRecord = followQuietHours(storedChannel, message, hold)
@@ -140,8 +140,13 @@ function findFallbackReceiver(tx: AlertTransaction, incident: Incident, channel:
     .find(({ chain }) => chain.length > 1 && chain[0]?.includes(channel))
 }
 
-function isFinished({ setup }: AlertTransaction, record: ProblemRecord): boolean {
-  const channels = Object.entries(record.channels).filter(([channel]) => setup.isPresent(channel))
+/** A channel in a problem's record may since have been removed, or have lost its `sends: problems`. */
+function getsProblems({ setup }: AlertTransaction, channel: string): boolean {
+  return setup.isPresent(channel) && setup.isHumanFacing(channel)
+}
+
+function isFinished(tx: AlertTransaction, record: ProblemRecord): boolean {
+  const channels = Object.entries(record.channels).filter(([channel]) => getsProblems(tx, channel))
   return !isProblemOpen(record) && channels.every(([, { ended, refs }]) => ended === true && refs.length === 0)
 }
 
