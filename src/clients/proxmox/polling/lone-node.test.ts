@@ -167,3 +167,42 @@ test.each([STATUS, HA])('nothing is assumed about a lone node while %s fails', a
   await clock.advance(SERVICES_MS)
   expect([VOTES, QDEVICE, REPLICATION, SERVICES].map(calls)).toEqual([5, 5, 5, 1])
 })
+
+test('the services of a lone node are as old as the first of their responses', async () => {
+  const { clock, endpoint, poller } = await pollLoneNode()
+  const firstAt = poller.readings.services.at
+  const { call } = endpoint
+  endpoint.call = async (request, options) => {
+    if (request.params?.service === 'sshd') await clock.sleep(500)
+    return call(request, options)
+  }
+  await clock.advance(SERVICES_MS)
+  expect(poller.readings.services.at.monoMs - firstAt.monoMs).toBe(SERVICES_MS)
+})
+
+test('after a request for one service has failed, the next poll asks a lone node for the list', async () => {
+  const { clock, poller, responses, calls } = await pollLoneNode()
+  responses[`${SERVICES}/cron/state`] = { delayUntil: new Promise(() => {}) }
+  await clock.advance(SERVICES_MS + 4 * POLL_MS)
+  expect([calls(SERVICES), poller.errors.services]).toEqual([1, undefined])
+})
+
+test('a node that has left its cluster again is not assumed to have no replication jobs', async () => {
+  const { clock, poller, responses } = await pollLoneNode()
+  const alone = responses[STATUS]
+  responses[STATUS] = { data: buildClusterStatus('pve1') }
+  responses[REPLICATION] = { data: [{ id: '100-0', guest: 100, target: 'pve2' }] }
+  await clock.advance(POLL_MS)
+  responses[STATUS] = alone
+  await clock.advance(SERVICES_MS)
+  expect(poller.readings.replication.value).toHaveLength(1)
+})
+
+test('a service that is installed on a lone node later is seen, although it does not run', async () => {
+  const { clock, services, service } = await pollLoneNode(({ services }) =>
+    Object.assign(services.cron, { state: 'dead', 'unit-state': 'not-found' }),
+  )
+  services.cron['unit-state'] = 'enabled'
+  await clock.advance(SERVICES_MS)
+  expect(service('cron').unitState).toBe('enabled')
+})
