@@ -2,7 +2,8 @@ import type { ClusterViews, NodeView, ReadError } from '../../core/cluster/types
 import { elapsedMs, type Instant, isReached } from '../../core/time.ts'
 import type { EndpointState } from '../../ports/cluster.ts'
 import { findForeignEndpoints } from './foreign-endpoints.ts'
-import type { EndpointPoller, SectionReadings } from './polling/endpoint-poller.ts'
+import type { EndpointPoller } from './polling/endpoint-poller.ts'
+import type { SectionReadings } from './polling/section.ts'
 
 export type EndpointRoles = {
   /** Maps each endpoint that belongs to a different cluster to an error that describes the mismatch. */

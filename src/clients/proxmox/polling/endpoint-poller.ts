@@ -7,15 +7,14 @@ import type {
   GuestResource,
   ReadError,
   Section,
-  SectionValues,
   TimedReading,
 } from '../../../core/cluster/types.ts'
-import { HOUR_MS, type Instant } from '../../../core/time.ts'
+import { HOUR_MS, type Instant, isReached } from '../../../core/time.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Endpoint } from '../api/endpoint.ts'
-import { isLoneNode, SPARED_SECTIONS } from './lone-node.ts'
+import { DECIDING_SECTIONS, isLoneNode, readSparingly, SPARED_SECTIONS } from './lone-node.ts'
 import { getSectionLane, initialDelayMs, isClusterWide, sectionIntervalMs } from './schedule.ts'
-import type { SectionOutcome, SectionReader } from './section.ts'
+import type { PollContext, SectionOutcome, SectionReader, SectionReadings } from './section.ts'
 import { createSectionReaders } from './sections.ts'
 import { TaskLogCache } from './tasks-section.ts'
 
@@ -43,8 +42,6 @@ const FAILURES_BEFORE_BACKOFF = 4
 const BATCH_WINDOW_RATIO = 0.1
 /** How long an idle polling loop sleeps. The loop can be woken earlier. */
 const IDLE_SLEEP_MS = HOUR_MS
-
-export type SectionReadings = { readonly [S in Section]?: TimedReading<SectionValues[S]> }
 
 export type PollerDeps = {
   readonly clock: Clock
@@ -86,6 +83,7 @@ export class EndpointPoller {
   #errors: Readonly<Partial<Record<Section, ReadError>>> = {}
   #reportedNode: string | undefined
   #isReachable = false
+  #reachedAt: Instant
   #downError: ReadError | undefined
   #consecutiveFailures = 0
   #closed = false
@@ -95,6 +93,7 @@ export class EndpointPoller {
     this.endpoint = endpoint
     this.#deps = deps
     this.#sleeps = new InterruptibleSleeps(deps.clock)
+    this.#reachedAt = deps.clock.now()
     const nowMs = deps.clock.now().monoMs
     const tasks = createSectionReaders(deps.random, deps.logs ?? new TaskLogCache(), deps.guests ?? new Map()).map(
       (reader): PollTask => ({
@@ -148,7 +147,7 @@ export class EndpointPoller {
         section === 'status' ||
         (this.#isReachable && scope.includesNodeData && (scope.pollsClusterData || !isClusterWide(section))),
     )
-    await Promise.all(sectionsToPoll.map((section) => this.#poll(this.#getTask(section))))
+    await Promise.all(sectionsToPoll.map((section) => this.#poll(this.#getTask(section), { isRefresh: true })))
     if (sectionsToPoll.length > 0) this.#deps.onChange()
   }
 
@@ -216,7 +215,7 @@ export class EndpointPoller {
     }
     const shared = section === 'resources' ? this.#deps.findSharedResources?.(this) : undefined
     if (shared !== undefined) this.#readings = { ...this.#readings, resources: shared }
-    const failure = shared === undefined ? await this.#poll(task, this.#findAloneAt()) : undefined
+    const failure = shared === undefined ? await this.#poll(task) : undefined
     const delayMs =
       section === 'status' && this.#consecutiveFailures >= FAILURES_BEFORE_BACKOFF
         ? 2 * pollMs
@@ -225,36 +224,40 @@ export class EndpointPoller {
     return true
   }
 
-  #isAlone(): boolean {
-    return isLoneNode(this.#readings.status?.value, this.#readings.ha?.value)
-  }
-
-  #findAloneAt(): Instant | undefined {
-    const isKnown = this.#errors.status === undefined && this.#errors.ha === undefined
-    return isKnown && this.#isAlone() ? this.#readings.status?.at : undefined
-  }
-
-  async #poll(task: PollTask, aloneAt?: Instant): Promise<ApiFailure | undefined> {
+  async #poll(task: PollTask, { isRefresh = false } = {}): Promise<ApiFailure | undefined> {
     const { section } = task.reader
     task.startedSequence += 1
     const sequence = task.startedSequence
-    const outcome = await task.reader.read({
+    const context: PollContext = {
       node: this.node ?? '',
       request: (request) => this.endpoint.call(request, { section }),
       now: () => this.#deps.clock.now(),
       resources: this.#readings.resources?.value,
-      aloneAt,
-    })
+    }
+    const spared = this.#canSpare(section)
+      ? await readSparingly(section, this.#readings, context, isRefresh)
+      : undefined
+    const outcome = spared ?? (await task.reader.read(context))
     const failure = outcome.ok ? undefined : outcome.code
     // The result is discarded if a newer request has already completed or the poll was cancelled.
     if (sequence < task.appliedSequence || this.#closed || failure === 'aborted') return failure
     task.appliedSequence = sequence
-    const wasAlone = this.#isAlone()
+    const wasAlone = isLoneNode(this.#readings)
     if (section === 'status') this.#updateReachability(outcome as SectionOutcome<ClusterStatus>)
     this.#applyOutcome(section, outcome)
     if (section === 'status') this.#deps.onStatus()
-    if (wasAlone && !this.#isAlone()) void this.refresh(SPARED_SECTIONS)
+    if (wasAlone && !isLoneNode(this.#readings)) void this.refresh(['votes', ...SPARED_SECTIONS])
     return failure ?? (outcome.ok && 'partialFailure' in outcome ? outcome.partialFailure?.code : undefined)
+  }
+
+  /** A reading from before the endpoint was down is not relied on, because the node may have been upgraded meanwhile. */
+  #canSpare(section: Section): boolean {
+    const isCurrent = (each: Section) => {
+      const at = this.#readings[each]?.at
+      return this.#errors[each] === undefined && at !== undefined && isReached(this.#reachedAt, at)
+    }
+    const isSpared = SPARED_SECTIONS.includes(section) && isLoneNode(this.#readings)
+    return isSpared && [section, ...DECIDING_SECTIONS].every(isCurrent)
   }
 
   #applyOutcome(section: Section, outcome: SectionOutcome<unknown>): void {
@@ -303,6 +306,7 @@ export class EndpointPoller {
   #markUp(): void {
     if (this.#isReachable) return
     this.#isReachable = true
+    this.#reachedAt = this.#deps.clock.now()
     const remainingErrors = Object.entries(this.#errors).filter(([, error]) => error !== this.#downError)
     this.#errors = Object.fromEntries(remainingErrors)
     this.#sleeps.wakeAll()

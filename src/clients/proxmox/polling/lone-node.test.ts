@@ -10,13 +10,16 @@ import { SPARED_SECTIONS } from './lone-node.ts'
 const POLL_MS = 15_000
 const SERVICES_MS = 300_000
 const STATUS = '/cluster/status'
+const RESOURCES = '/cluster/resources'
 const HA = '/cluster/ha/status/current'
 const MANAGER = '/cluster/ha/status/manager_status'
 const VOTES = '/cluster/config/nodes'
 const QDEVICE = '/cluster/config/qdevice'
 const REPLICATION = '/nodes/pve1/replication'
 const SERVICES = '/nodes/pve1/services'
-const SPARED_PATHS = [MANAGER, VOTES, QDEVICE, REPLICATION, SERVICES]
+const SPARED_PATHS = [HA, MANAGER, QDEVICE, SERVICES]
+const NODE_ROW = { type: 'node', node: 'pve1', status: 'online' }
+const GUEST_ROW = { type: 'qemu', vmid: 100, name: 'haos', node: 'pve1', status: 'running' }
 const QUORUM_ROW = { id: 'quorum', type: 'quorum', node: 'pve1', quorate: 1, status: 'OK' }
 const WATCHED = ['chrony', 'cron', 'pve-cluster', 'pve-firewall', 'pvescheduler', 'pvestatd', 'qmeventd', 'sshd']
 const RUNNING = [...WATCHED, 'pveproxy', 'pvedaemon', 'pve-ha-crm', 'pve-ha-lrm', 'postfix']
@@ -30,6 +33,7 @@ async function pollLoneNode(prepare = (_node) => {}) {
   ])
   const responses = {
     [STATUS]: { data: [{ type: 'node', name: 'pve1', nodeid: 0, local: 1, online: 1 }] },
+    [RESOURCES]: { data: [NODE_ROW, GUEST_ROW] },
     [HA]: { data: [QUORUM_ROW] },
     [MANAGER]: { data: { manager_status: { node_status: {} } } },
     [VOTES]: { data: [] },
@@ -59,26 +63,25 @@ async function pollLoneNode(prepare = (_node) => {}) {
   return { clock, endpoint, poller, services, responses, calls, service }
 }
 
-test('a lone node is asked about its membership and HA in every poll, and about eight services instead of all', async () => {
+test('a lone node is asked about its membership and guests in every poll, but not about HA, and about eight services instead of all', async () => {
   const { clock, endpoint, calls } = await pollLoneNode()
   await clock.advance(SERVICES_MS)
-  expect([STATUS, HA].map(calls)).toEqual([20, 20])
+  expect([STATUS, RESOURCES, VOTES, REPLICATION].map(calls)).toEqual([20, 20, 5, 5])
   expect(SPARED_PATHS.filter(calls)).toEqual([])
   const asked = endpoint.receivedRequests.filter(({ path }) => path.startsWith(SERVICES))
   expect(asked.map(({ path }) => path.split('/')[4])).toEqual(WATCHED)
   expect(asked.flatMap(({ method, path, params }) => findSchemaViolations(method, path, params))).toEqual([])
 })
 
-test('the spared readings of a lone node stay as recent as requested ones, and a refresh requests and confirms them', async () => {
+test('the spared readings of a lone node stay recent, and a refresh asks about each of them', async () => {
   const { clock, poller, calls } = await pollLoneNode()
   await clock.advance(12 * SERVICES_MS)
-  const sections = [...SPARED_SECTIONS, 'ha'] as const
-  for (const section of sections)
+  for (const section of SPARED_SECTIONS)
     expect(clock.now().monoMs - poller.readings[section].at.monoMs, section).toBeLessThanOrEqual(POLL_MS + 1_000)
-  const spared = sections.map((section) => poller.readings[section].value)
-  await poller.refresh(sections)
-  expect(SPARED_PATHS.map(calls)).toEqual([1, 1, 1, 1, 1])
-  expect(sections.map((section) => poller.readings[section].value)).toEqual(spared)
+  const spared = SPARED_SECTIONS.map((section) => poller.readings[section].value)
+  await poller.refresh(SPARED_SECTIONS)
+  expect([...SPARED_PATHS, `${SERVICES}/cron/state`].map(calls)).toEqual([1, 1, 1, 0, 13])
+  expect(SPARED_SECTIONS.map((section) => poller.readings[section].value)).toEqual(spared)
 })
 
 test.each(WATCHED)('a stop of %s on a lone node is seen in the next poll of the services', async (name) => {
@@ -120,52 +123,68 @@ test('a request for one service that hangs is an error of the section, and ties 
   expect([calls(SERVICES), poller.errors.services?.code]).toEqual([0, 'timeout'])
 })
 
-test('the poll that finds a lone node in a cluster also reads its votes, QDevice, replication and services', async () => {
+test('the poll that finds a lone node in a cluster also reads its votes, HA, QDevice and services', async () => {
   const { clock, poller, responses, services, service, calls } = await pollLoneNode()
   responses[STATUS] = { data: buildClusterStatus('pve1') }
   responses[VOTES] = { data: recordedData('healthy/cluster_config_nodes') }
   services.corosync.state = 'running'
   await clock.advance(POLL_MS)
-  expect(SPARED_PATHS.map(calls)).toEqual([1, 1, 1, 1, 1])
+  expect(SPARED_PATHS.filter(calls)).toEqual(SPARED_PATHS)
   expect([poller.readings.votes.value.length, service('corosync').state]).toEqual([3, 'running'])
-  await clock.advance(SERVICES_MS)
-  expect(SPARED_PATHS.map(calls)).toEqual([21, 6, 6, 6, 2])
-})
-
-test('the next poll finds an HA resource that no manager has picked up, and that the manager is stopped', async () => {
-  const { clock, poller, responses, services, service, calls } = await pollLoneNode()
-  responses[HA] = { data: [QUORUM_ROW, { type: 'service', sid: 'vm:100', node: 'pve1', state: 'queued' }] }
-  services['pve-ha-crm'].state = 'dead'
-  await clock.advance(POLL_MS)
-  expect(poller.readings.ha.value.services).toMatchObject([{ sid: 'vm:100' }])
-  expect([calls(MANAGER), service('pve-ha-crm').state]).toEqual([1, 'dead'])
 })
 
 test.each([
-  ['manager', { type: 'master', node: 'pve1', timestamp: 1 }],
-  ['agent', { type: 'lrm', node: 'pve1', status: 'pve1 (active, watchdog active)' }],
-])('the status of the HA manager is read on a lone node that has an HA %s but no resources', async (_, row) => {
-  const { clock, responses, calls } = await pollLoneNode()
-  responses[HA] = { data: [QUORUM_ROW, row] }
-  await clock.advance(POLL_MS)
-  expect(calls(MANAGER)).toBe(1)
+  [STATUS, () => buildClusterStatus('pve1')],
+  [VOTES, () => recordedData('healthy/cluster_config_nodes')],
+  [RESOURCES, () => [{ ...NODE_ROW, hastate: 'online' }, GUEST_ROW]],
+  [HA, () => [QUORUM_ROW, { type: 'service', sid: 'vm:999', node: 'pve1', state: 'queued' }]],
+])('a node is spared nothing if only %s shows a cluster or HA', async (path, build) => {
+  const { clock, calls } = await pollLoneNode(({ responses }) => {
+    responses[path] = { data: build() }
+  })
+  await clock.advance(SERVICES_MS)
+  expect(SPARED_PATHS.map(calls)).toEqual([20, 20, 5, 1])
 })
 
-test('what a lone node has left of a cluster is still read', async () => {
+test.each(['started', null])(
+  'the next poll finds an HA resource with the state %s that no manager has picked up, and that the manager is stopped',
+  async (hastate) => {
+    const { clock, poller, responses, services, service } = await pollLoneNode()
+    responses[RESOURCES] = { data: [NODE_ROW, { ...GUEST_ROW, hastate }] }
+    responses[HA] = { data: [QUORUM_ROW, { type: 'service', sid: 'vm:100', node: 'pve1', state: 'queued' }] }
+    services['pve-ha-crm'].state = 'dead'
+    await clock.advance(POLL_MS)
+    expect(poller.readings.ha.value.services).toMatchObject([{ sid: 'vm:100' }])
+    expect(service('pve-ha-crm').state).toBe('dead')
+  },
+)
+
+test('a service that an upgrade has added while the lone node was down is seen', async () => {
+  const { clock, responses, service } = await pollLoneNode(({ responses }) => {
+    responses[SERVICES] = { data: responses[SERVICES].data.filter(({ name }) => name !== 'qmeventd') }
+  })
+  const alone = responses[STATUS]
+  responses[STATUS] = { disconnect: true }
+  await clock.advance(2 * POLL_MS)
+  responses[STATUS] = alone
+  responses[SERVICES] = { data: [...responses[SERVICES].data, responses[`${SERVICES}/qmeventd/state`].data] }
+  await clock.advance(SERVICES_MS)
+  expect(service('qmeventd')).toBeDefined()
+})
+
+test('a QDevice that a lone node has left of a cluster is still read', async () => {
   const { clock, calls } = await pollLoneNode(({ responses }) => {
-    responses[VOTES] = { data: recordedData('healthy/cluster_config_nodes') }
     responses[QDEVICE] = { data: { State: 'Connect failed' } }
-    responses[REPLICATION] = { data: [{ id: '100-0', guest: 100, target: 'pve2' }] }
   })
   await clock.advance(4 * POLL_MS)
-  expect([VOTES, QDEVICE, REPLICATION].map(calls)).toEqual([1, 1, 1])
+  expect(calls(QDEVICE)).toBe(1)
 })
 
-test.each([STATUS, HA])('nothing is assumed about a lone node while %s fails', async (path) => {
+test.each([STATUS, RESOURCES, VOTES])('nothing is assumed about a lone node while %s fails', async (path) => {
   const { clock, responses, calls } = await pollLoneNode()
   responses[path] = { status: 500, reason: 'ipcc_send_rec failed' }
   await clock.advance(SERVICES_MS)
-  expect([VOTES, QDEVICE, REPLICATION, SERVICES].map(calls)).toEqual([5, 5, 5, 1])
+  expect(SPARED_PATHS.filter(calls)).toEqual(SPARED_PATHS)
 })
 
 test('the services of a lone node are as old as the first of their responses', async () => {
@@ -185,17 +204,6 @@ test('after a request for one service has failed, the next poll asks a lone node
   responses[`${SERVICES}/cron/state`] = { delayUntil: new Promise(() => {}) }
   await clock.advance(SERVICES_MS + 4 * POLL_MS)
   expect([calls(SERVICES), poller.errors.services]).toEqual([1, undefined])
-})
-
-test('a node that has left its cluster again is not assumed to have no replication jobs', async () => {
-  const { clock, poller, responses } = await pollLoneNode()
-  const alone = responses[STATUS]
-  responses[STATUS] = { data: buildClusterStatus('pve1') }
-  responses[REPLICATION] = { data: [{ id: '100-0', guest: 100, target: 'pve2' }] }
-  await clock.advance(POLL_MS)
-  responses[STATUS] = alone
-  await clock.advance(SERVICES_MS)
-  expect(poller.readings.replication.value).toHaveLength(1)
 })
 
 test('a service that is installed on a lone node later is seen, although it does not run', async () => {

@@ -1,60 +1,52 @@
 import { listServicesOfLoneNode } from '../../../core/checks/nodes/services.ts'
-import type { ClusterStatus, HaStatus, Section, SectionValues, ServiceState } from '../../../core/cluster/types.ts'
+import type { Section, ServiceState } from '../../../core/cluster/types.ts'
 import type { Instant } from '../../../core/time.ts'
 import { readServices } from '../reading/services.ts'
-import type { PollContext, SectionOutcome, SectionReader } from './section.ts'
+import type { PollContext, SectionOutcome, SectionReadings } from './section.ts'
 
 // This file spares a node without a cluster or HA the requests whose response is already known. Every section keeps its
-// interval, and the two responses that would show a new cluster or HA resource are still requested in every poll.
+// interval, and the responses that would show a new cluster or HA resource are requested as often as on any node.
 
 const SERVICE_STATE_PATH = '/nodes/{node}/services/{service}/state'
 
+/** These sections show whether a node is alone. Nothing is assumed while one of them cannot be read. */
+export const DECIDING_SECTIONS: readonly Section[] = ['status', 'resources', 'votes']
+
 /** These sections are read in full as soon as a node joins a cluster or gains HA. */
-export const SPARED_SECTIONS: readonly Section[] = ['votes', 'qdevice', 'replication', 'services']
+export const SPARED_SECTIONS: readonly Section[] = ['ha', 'qdevice', 'services']
 
-export function isLoneNode(status: ClusterStatus | undefined, ha: HaStatus | undefined): boolean {
-  return status !== undefined && status.name === undefined && ha?.services.length === 0
+/**
+ * Reports whether a node has neither a cluster nor HA. A guest has an HA state as soon as its resource is configured,
+ * and the node once a manager has run (PVE/API2/Cluster.pm). The votes show a cluster whose corosync has not started.
+ */
+export function isLoneNode({ status, resources, votes, ha }: SectionReadings): boolean {
+  if (status === undefined || resources === undefined || status.value.name !== undefined) return false
+  const { guests, nodes } = resources.value
+  const hasHaState = [...guests, ...nodes].some(({ haState }) => haState !== undefined)
+  return !hasHaState && votes?.value.length === 0 && ha?.value.services.length === 0
 }
 
 /**
- * Wraps the reader of something that can be set up only in a cluster. Once a lone node has reported none, the request
- * is left out. What remains of a former cluster, such as a replication job, is still read.
+ * Reads a section of a lone node with fewer requests, or returns undefined if it has to be read in full. A refresh
+ * precedes an action, so it relies on no earlier response.
  */
-export function skipWhileEmpty<S extends Section>(
-  reader: SectionReader<S>,
-  isEmpty: (value: SectionValues[S]) => boolean,
-): SectionReader<S> {
-  let emptyValue: SectionValues[S] | undefined
-  return {
-    section: reader.section,
-    read: async (context) => {
-      if (context.aloneAt !== undefined && emptyValue !== undefined)
-        return { ok: true, at: context.aloneAt, value: emptyValue }
-      const outcome = await reader.read(context)
-      emptyValue = 'value' in outcome && isEmpty(outcome.value) ? outcome.value : undefined
-      return outcome
-    },
-  }
+export async function readSparingly(
+  section: Section,
+  { resources, ha, qdevice, services }: SectionReadings,
+  context: PollContext,
+  isRefresh: boolean,
+): Promise<SectionOutcome<unknown> | undefined> {
+  if (section === 'services') return services && confirmServices(services.value, context)
+  if (isRefresh || resources === undefined) return undefined
+  if (section === 'ha') return ha && { ok: true, at: resources.at, value: ha.value }
+  const lacksDevice = section === 'qdevice' && qdevice?.value.state === 'none'
+  return lacksDevice ? { ok: true, at: resources.at, value: qdevice.value } : undefined
 }
 
 /**
- * Wraps the reader of all services, for which Proxmox runs `systemctl show` 23 times (PVE/API2/Services.pm). A lone
- * node is asked about each service that matters there, and for the whole list only if one of them has changed.
+ * Asks about each service that matters on a lone node, and returns undefined if one has changed. For the whole list,
+ * Proxmox runs `systemctl show` about twenty times (PVE/API2/Services.pm).
  */
-export function skipWhileServicesAreSame(reader: SectionReader<'services'>): SectionReader<'services'> {
-  let services: readonly ServiceState[] | undefined
-  return {
-    section: reader.section,
-    read: async (context) => {
-      const confirmed = context.aloneAt && services && (await confirmServices(services, context))
-      const outcome = confirmed ?? (await reader.read(context))
-      services = 'value' in outcome ? outcome.value : undefined
-      return outcome
-    },
-  }
-}
-
-/** Returns undefined if the whole list has to be read. After a timeout, that would only tie up a second worker. */
 async function confirmServices(
   services: readonly ServiceState[],
   { node, request }: PollContext,
@@ -62,6 +54,7 @@ async function confirmServices(
   let at: Instant | undefined
   for (const { name, state, unitState } of listServicesOfLoneNode(services)) {
     const response = await request({ method: 'GET', path: SERVICE_STATE_PATH, params: { node, service: name } })
+    // After a timeout, a request for the list would only tie up a second worker.
     if (!response.ok) return response.code === 'timeout' ? response : undefined
     const current = readServices([response.value.data])?.[0]
     if (current?.state !== state || current.unitState !== unitState) return undefined

@@ -1,7 +1,9 @@
-import type { Resources, Section, SectionValues } from '../../../core/cluster/types.ts'
+import type { Resources, Section, SectionValues, TimedReading } from '../../../core/cluster/types.ts'
 import type { Instant } from '../../../core/time.ts'
 import type { ApiResponse, CallFailure, CallOutcome } from '../api/endpoint.ts'
 import type { ApiRequest } from '../api/request.ts'
+
+export type SectionReadings = { readonly [S in Section]?: TimedReading<SectionValues[S]> }
 
 /** The context passed to a `SectionReader` on each poll. */
 export type PollContext = {
@@ -11,11 +13,6 @@ export type PollContext = {
   readonly now: () => Instant
   /** The most recent result of `GET /cluster/resources` from the polled node. */
   readonly resources?: Resources
-  /**
-   * When the node last reported that it has neither a cluster nor HA. It is undefined if that is not known, and for a
-   * refresh, which always sends every request.
-   */
-  readonly aloneAt?: Instant
 }
 
 /**

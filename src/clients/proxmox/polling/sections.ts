@@ -2,7 +2,7 @@ import { parseCephStatus } from '../../../core/cluster/ceph-status.ts'
 import type { GuestResource, Resources } from '../../../core/cluster/types.ts'
 import { readBackupServerStorages, readBackupSettings } from '../reading/backups.ts'
 import { readCertificates } from '../reading/certificates.ts'
-import { readHa, readUnusedHa } from '../reading/ha.ts'
+import { readHa } from '../reading/ha.ts'
 import { readQDevice } from '../reading/qdevice.ts'
 import { readReplication } from '../reading/replication.ts'
 import { readResources } from '../reading/resources.ts'
@@ -13,7 +13,6 @@ import { readKernels, readPendingUpdates } from '../reading/updates.ts'
 import { readVersion } from '../reading/version.ts'
 import { readVotes } from '../reading/votes.ts'
 import { GuestsSection } from './guests-section.ts'
-import { skipWhileEmpty, skipWhileServicesAreSame } from './lone-node.ts'
 import { NodeSection } from './node-section.ts'
 import { createSingleCallReader, type SectionReader, toSectionOutcome, unexpectedFormatFailure } from './section.ts'
 import { type TaskLogCache, TasksSection } from './tasks-section.ts'
@@ -31,14 +30,14 @@ export function createSectionReaders(
     new TasksSection(logs),
     new NodeSection(),
     storageSection,
-    skipWhileEmpty(qdeviceSection, ({ state }) => state === 'none'),
-    skipWhileEmpty(votesSection, (votes) => votes.length === 0),
-    skipWhileEmpty(replicationSection, (jobs) => jobs.length === 0),
+    createSingleCallReader('qdevice', '/cluster/config/qdevice', readQDevice),
+    createSingleCallReader('votes', '/cluster/config/nodes', readVotes),
+    createSingleCallReader('replication', '/nodes/{node}/replication', readReplication),
     createSingleCallReader('version', '/version', readVersion),
     new GuestsSection(random),
     createSingleCallReader('ceph', '/cluster/ceph/status', parseCephStatus),
     backupsSection,
-    skipWhileServicesAreSame(servicesSection),
+    createSingleCallReader('services', '/nodes/{node}/services', readServices),
     createSingleCallReader('certificates', '/nodes/{node}/certificates/info', readCertificates),
     updatesSection,
   ]
@@ -57,10 +56,6 @@ function parseResourcesAndCacheGuests(data: unknown, guestCache: Map<string, Gue
 }
 
 export const storageSection = createSingleCallReader('storage', '/nodes/{node}/storage', readStorage)
-const qdeviceSection = createSingleCallReader('qdevice', '/cluster/config/qdevice', readQDevice)
-const votesSection = createSingleCallReader('votes', '/cluster/config/nodes', readVotes)
-const replicationSection = createSingleCallReader('replication', '/nodes/{node}/replication', readReplication)
-const servicesSection = createSingleCallReader('services', '/nodes/{node}/services', readServices)
 
 const HA_STATUS_PATH = '/cluster/ha/status/current'
 
@@ -70,11 +65,9 @@ const HA_STATUS_PATH = '/cluster/ha/status/current'
  */
 const haSection: SectionReader<'ha'> = {
   section: 'ha',
-  read: async ({ request, aloneAt }) => {
+  read: async ({ request }) => {
     const current = await request({ method: 'GET', path: HA_STATUS_PATH })
     if (!current.ok) return current
-    const unused = aloneAt === undefined ? undefined : readUnusedHa(current.value.data)
-    if (unused !== undefined) return toSectionOutcome(current.value, HA_STATUS_PATH, unused)
     const manager = await request({ method: 'GET', path: '/cluster/ha/status/manager_status' })
     const value = readHa(current.value.data, manager.ok ? manager.value.data : undefined)
     return toSectionOutcome(current.value, HA_STATUS_PATH, value)

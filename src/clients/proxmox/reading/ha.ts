@@ -46,15 +46,6 @@ export function readHa(current: unknown, manager: unknown): HaStatus | undefined
 }
 
 /**
- * Parses `GET /cluster/ha/status/current` alone if it shows that HA has never run, and otherwise returns undefined. The
- * manager's status is then empty, because the rows of the master and the LRMs are made from it (PVE/API2/HA/Status.pm).
- */
-export function readUnusedHa(current: unknown): HaStatus | undefined {
-  const ha = readHa(current, { manager_status: {} })
-  return ha?.services.length === 0 && ha.lrms.length === 0 && ha.master === undefined ? ha : undefined
-}
-
-/**
  * Parses the status of a local resource manager (LRM), such as `pve3 (old timestamp - dead?, watchdog standby, Fri Nov
  * 20 18:47:26 2026)`. The watchdog part is missing before pve-ha-manager 5.1.3. `lrmStatus` is the status that the LRM
  * itself wrote.

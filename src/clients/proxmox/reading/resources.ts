@@ -75,7 +75,8 @@ function parseGuestRow(
       hostMemoryBytes: maybeNumber(row.memhost),
       lock: maybeText(row.lock),
       pool: maybeText(row.pool),
-      haState: maybeText(row.hastate),
+      // A resource that no manager has picked up has the state of its configuration, which can omit the default.
+      haState: row.hastate === null ? 'started' : maybeText(row.hastate),
     },
   ]
 }
