@@ -115,6 +115,35 @@ paths:
                       note: { description: "what still works, or what is not watched", type: string }
                       problem: { description: the ID of the problem that the sentence names, type: string }
                     required: [ tone, sentence ]
+                  summary:
+                    description: whether you are needed, and the counts of the headline, for dashboards; absent in older versions
+                    type: object
+                    properties:
+                      needsOwner: { type: string, description: "`yes`, `no`, or `unknown` if this instance cannot tell; treat any value but `no` as not all clear" }
+                      hosts:
+                        type: object
+                        properties:
+                          up: { type: integer }
+                          down: { type: integer }
+                          unknown: { type: integer }
+                        required: [ up, down, unknown ]
+                      guests:
+                        type: object
+                        properties:
+                          up: { type: integer }
+                          down: { type: integer }
+                          unknown: { type: integer }
+                        required: [ up, down, unknown ]
+                        description: without the guests that were stopped on purpose, or that Proxmox has not listed yet
+                      applications:
+                        type: object
+                        properties:
+                          up: { type: integer }
+                          down: { type: integer }
+                          unknown: { type: integer }
+                        required: [ up, down, unknown ]
+                        description: without the applications that may be off, or that only the leader probes
+                    required: [ needsOwner, hosts, guests, applications ]
                   problems:
                     description: the current problems and planned work, most important first
                     type: array

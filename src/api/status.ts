@@ -165,6 +165,19 @@ const headlineSchema = z.object({
   problem: z.string().optional().describe('the ID of the problem that the sentence names'),
 })
 
+const tallySchema = z.object({ up: z.int(), down: z.int(), unknown: z.int() })
+
+/** `needsOwner` is not a boolean, because a dashboard would show a missing answer as false. */
+const summarySchema = z.object({
+  needsOwner: z
+    .string()
+    .describe('`yes`, `no`, or `unknown` if this instance cannot tell; treat any value but `no` as not all clear'),
+  hosts: tallySchema,
+  guests: tallySchema.describe('without the guests that were stopped on purpose, or that Proxmox has not listed yet'),
+  applications: tallySchema.describe('without the applications that may be off, or that only the leader probes'),
+})
+export type Summary = z.infer<typeof summarySchema>
+
 export const statusResponse = z.object({
   version: z.string(),
   at: isoTimestampSchema,
@@ -183,6 +196,9 @@ export const statusResponse = z.object({
   storms: z.array(z.object({ cluster: z.string(), since: pastTimeSchema })),
   brokenProbes: z.array(z.string()).describe('the probes that cannot run'),
   headline: headlineSchema.optional().describe('the headline of the page; absent in older versions'),
+  summary: summarySchema
+    .optional()
+    .describe('whether you are needed, and the counts of the headline, for dashboards; absent in older versions'),
   problems: z.array(problemSchema).optional().describe('the current problems and planned work, most important first'),
   pastReboots: z
     .int()

@@ -76,11 +76,11 @@ function addStatusRoute(app: Hono, daemon: Daemon, listener: Listener): void {
     const events = await readRecentEvents(daemon)
     const clusters = await checkCurrentClusters(daemon)
     const status = buildStatusView(daemon, events, clusters)
-    const { headline } = await assessSite(daemon, status, clusters)
+    const { headline, summary } = await assessSite(daemon, status, clusters)
     // These risks name weak spots such as readable secrets, and the port may be open to everyone.
     const inspectedRisks = listener === 'socket' ? listInspectedRiskViews(daemon, status.risks) : undefined
     const applications = countAllApplications(daemon)
-    return routeResponse(context, 'status', { ...status, headline, inspectedRisks, applications })
+    return routeResponse(context, 'status', { ...status, headline, summary, inspectedRisks, applications })
   })
 }
 

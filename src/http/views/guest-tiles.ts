@@ -33,7 +33,7 @@ export type AssessedGuest = {
 
 const EVERYDAY_EXCUSES: readonly unknown[] = ['locked', 'task', 'not-leader']
 
-const isTrouble = ({ tone }: { tone: Tone }) => tone === 'critical' || tone === 'warning'
+export const isTrouble = ({ tone }: { tone: Tone }) => tone === 'critical' || tone === 'warning'
 const isUp = ({ tone }: GuestRow) => tone === 'ok' || tone === 'info'
 
 export function assessGuests(daemon: Daemon, model: ClusterModel, problems: readonly ProblemRow[]): AssessedGuest[] {

@@ -1,5 +1,5 @@
 import type { AlertRow, OverviewSections, ProblemRow } from '../../api/page.ts'
-import type { Host, Status } from '../../api/status.ts'
+import type { Host, Status, Summary } from '../../api/status.ts'
 import { formatHealthySummary, formatIsolationNotice } from '../../api/text/status.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { formatCount, formatList, formatShortList } from '../../core/format.ts'
@@ -8,7 +8,7 @@ import { MINUTE_MS } from '../../core/time.ts'
 import { mapInSteps } from '../../io/event-loop.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { WatchedClusterModel } from './cluster-models.ts'
-import { type AssessedGuest, assessGuests } from './guest-tiles.ts'
+import { type AssessedGuest, assessGuests, isTrouble } from './guest-tiles.ts'
 import { buildProblemRows } from './problem-rows.ts'
 
 /** The maximum number of alerts that the page lists, starting with the newest. For older alerts it shows only a count. */
@@ -18,17 +18,19 @@ export const MAX_PAGE_ALERTS = 200
 const MAX_STARTING_MS = 2 * MINUTE_MS
 
 type Headline = OverviewSections['headline']
+type Counts = Omit<Summary, 'needsOwner'>
 
 type Site = {
   readonly status: Status
   readonly models: readonly ClusterModel[]
   readonly guests: readonly AssessedGuest[]
   readonly firstScan: FirstScanProgress | undefined
+  readonly topProblem: ProblemRow | undefined
 }
 
 /**
- * Returns the headline of the page and of `status`, with the problems and guests that it sums up. `alerts` only give the
- * problems their buttons.
+ * Returns the headline of the page and of `status`, its summary for dashboards, and the problems and guests that they
+ * sum up. `alerts` only give the problems their buttons.
  */
 export async function assessSite(
   daemon: Daemon,
@@ -40,7 +42,50 @@ export async function assessSite(
   const problems = buildProblemRows(status, models, alerts, daemon.state(), daemon.now())
   const guests = (await mapInSteps(models, (model) => assessGuests(daemon, model, problems))).flat()
   const firstScan = daemon.applicationChoices?.()?.getFirstScan()
-  return { headline: buildHeadline({ status, models, guests, firstScan }, problems), problems, guests }
+  const site = { status, models, guests, firstScan, topProblem: findTopProblem(problems) }
+  const counts = countSite(site)
+  const headline = buildHeadline(site, counts)
+  const summary: Summary = { needsOwner: assessNeedForOwner(site, problems, headline, counts), ...counts }
+  return { headline, summary, problems, guests }
+}
+
+function findTopProblem(problems: readonly ProblemRow[]): ProblemRow | undefined {
+  return (
+    problems.find((problem) => problem.kind === 'power' || isTrouble(problem)) ??
+    problems.find(({ kind, planned }) => planned && kind !== 'pause')
+  )
+}
+
+/** If the watchdog is unhealthy or isolated, everything else that it reports is unreliable. */
+function findWatchdogWarning(status: Status): string | undefined {
+  const { live, reasons } = status.health
+  return live ? formatIsolationNotice(status)[0] : `The watchdog is unhealthy. ${reasons.join(' ')}`
+}
+
+function countUnlistedAlerts({ health }: Status): number {
+  const firingCount = Object.values(health.alerting?.firing ?? {}).reduce((sum, count) => sum + count, 0)
+  return Math.max(0, firingCount - MAX_PAGE_ALERTS)
+}
+
+/**
+ * The owner is needed if the headline is red, or if an amber problem waits for a person. As in the headline, an
+ * acknowledged problem still counts, and a silenced one does not.
+ */
+function assessNeedForOwner(site: Site, problems: readonly ProblemRow[], { tone }: Headline, counts: Counts) {
+  const waitingIds = new Set(site.status.problems?.filter(({ needsPerson }) => needsPerson).map(({ id }) => id))
+  const isNeeded = (problem: ProblemRow) =>
+    problem.tone === 'critical' || (problem.tone === 'warning' && waitingIds.has(problem.id))
+  if (tone === 'critical' || problems.some(isNeeded)) return 'yes'
+  return tone === 'unknown' || mayMissProblems(site, counts) ? 'unknown' : 'no'
+}
+
+function mayMissProblems({ status, models, firstScan }: Site, counts: Counts): boolean {
+  // Only the leader probes applications and evaluates the checks.
+  if (status.pair !== undefined && status.pair.role !== 'leader') return true
+  // The first round can end before the applications have been listed.
+  if (!status.health.ready || status.health.rounds < 2 || firstScan !== undefined) return true
+  if (status.health.alerting === undefined || countUnlistedAlerts(status) > 0) return true
+  return models.some(({ trusted }) => !trusted) || Object.values(counts).some(({ unknown }) => unknown > 0)
 }
 
 /**
@@ -53,24 +98,16 @@ export async function assessSite(
  * 6. The progress of the first scan for applications.
  * 7. How many hosts, guests and applications are up. In cases 2 to 5, this becomes the note.
  */
-function buildHeadline(site: Site, problems: readonly ProblemRow[]): Headline {
-  const { health } = site.status
-  // If the watchdog is unhealthy or isolated, the rest of the page is unreliable, so report that first.
-  const [watchdogWarning] = health.live
-    ? formatIsolationNotice(site.status)
-    : [`The watchdog is unhealthy. ${health.reasons.join(' ')}`]
+function buildHeadline(site: Site, counts: Counts): Headline {
+  const { status, topProblem } = site
+  const watchdogWarning = findWatchdogWarning(status)
   if (watchdogWarning !== undefined) return { tone: 'critical', sentence: watchdogWarning }
-  const topProblem =
-    problems.find(({ kind, tone }) => kind === 'power' || tone === 'critical' || tone === 'warning') ??
-    problems.find(({ kind, planned }) => planned && kind !== 'pause')
-  // On a quiet site, one missed probe is no sign of trouble.
-  const summary = summarizeSite(site, topProblem === undefined ? 1 : 0)
+  const summary = describeCounts(site, counts)
   const note = summary.sentence
   if (topProblem !== undefined)
     return { tone: topProblem.tone, sentence: `${topProblem.title}.`, problem: topProblem.id, note }
-  const firingCount = Object.values(health.alerting?.firing ?? {}).reduce((sum, count) => sum + count, 0)
-  const unlistedAlerts = firingCount - MAX_PAGE_ALERTS
-  if (unlistedAlerts <= 0) return describeFailing(site, note) ?? describeFirstScan(site) ?? summary
+  const unlistedAlerts = countUnlistedAlerts(status)
+  if (unlistedAlerts === 0) return describeFailing(site, note) ?? describeFirstScan(site) ?? summary
   const alerts = formatCount(unlistedAlerts, 'older alert is', 'older alerts are')
   return { tone: 'warning', sentence: `${alerts} firing but not listed.`, note }
 }
@@ -105,12 +142,28 @@ function describeFirstScan({ firstScan, models, status }: Site): Headline | unde
 
 /** A host, guest or application that cannot be read is `unknown`, and counts as neither up nor down. */
 type Standing = 'up' | 'down' | 'unknown'
-type Tally = { readonly noun: string } & Readonly<Record<Standing, number>>
+type Tally = Readonly<Record<Standing, number>>
+type NamedTally = Tally & { readonly noun: string }
 
-function tally(noun: string, standings: readonly Standing[]): Tally {
-  const { up = [], down = [], unknown = [] } = Object.groupBy(standings, (standing) => standing)
-  return { noun, up: up.length, down: down.length, unknown: unknown.length }
+function countSite({ status, guests: allGuests, topProblem }: Site): Counts {
+  const isReliable = status.health.ready && findWatchdogWarning(status) === undefined
+  const count = (standings: readonly Standing[]) => tally(isReliable ? standings : standings.map(() => 'unknown'))
+  // On a quiet site, one missed probe is no sign of trouble.
+  const toleratedMisses = topProblem === undefined ? 1 : 0
+  const guests = allGuests.filter(({ tile, isWatched }) => isWatched && tile.group !== 'stopped')
+  return {
+    hosts: count(status.hosts.map((host) => getHostStanding(host, toleratedMisses))),
+    guests: count(guests.map(getGuestStanding)),
+    applications: count(guests.flatMap(listApplicationStandings)),
+  }
 }
+
+function tally(standings: readonly Standing[]): Tally {
+  const { up = [], down = [], unknown = [] } = Object.groupBy(standings, (standing) => standing)
+  return { up: up.length, down: down.length, unknown: unknown.length }
+}
+
+const isEmpty = ({ up, down, unknown }: Tally) => up + down + unknown === 0
 
 function getHostStanding({ verdict, failures }: Host, toleratedMisses: number): Standing {
   if (verdict === 'unknown') return 'unknown'
@@ -131,34 +184,32 @@ function listApplicationStandings(guest: AssessedGuest): Standing[] {
   })
 }
 
-function summarizeSite(site: Site, toleratedMisses: number): Headline {
+function describeCounts(site: Site, counts: Counts): Headline {
   const { hosts, health } = site.status
-  const guests = site.guests.filter(({ tile, isWatched }) => isWatched && tile.group !== 'stopped')
-  if (!health.ready || hosts.length + guests.length === 0)
+  if (!health.ready || Object.values(counts).every(isEmpty))
     return { tone: 'unknown', sentence: formatHealthySummary(hosts, health.ready) }
-  const hostStandings = hosts.map((host) => getHostStanding(host, toleratedMisses))
   const tallies = [
-    tally('host', hostStandings),
-    tally('guest', guests.map(getGuestStanding)),
-    tally('application', guests.flatMap(listApplicationStandings)),
+    { noun: 'host', ...counts.hosts },
+    { noun: 'guest', ...counts.guests },
+    { noun: 'application', ...counts.applications },
   ]
   const isAllUp = tallies.every(({ down, unknown }) => down + unknown === 0)
   const sentences = [...describeKnown(tallies), ...describeUnknown(tallies)]
   return {
     tone: isAllUp && site.models.every(({ trusted }) => trusted) ? 'ok' : 'unknown',
-    sentence: isAllUp && guests.length === 0 ? formatHealthySummary(hosts, true) : sentences.join(' '),
+    sentence: isAllUp && isEmpty(counts.guests) ? formatHealthySummary(hosts, true) : sentences.join(' '),
     note: listBlindSpots(site).join(' ') || undefined,
   }
 }
 
-function describeKnown(tallies: readonly Tally[]): string[] {
+function describeKnown(tallies: readonly NamedTally[]): string[] {
   const known = tallies.filter(({ up, down }) => up + down > 0)
   const parts = known.map(({ noun, up, down }) => `${down > 0 ? `${up} of ` : ''}${formatCount(up + down, noun)}`)
   const total = known.reduce((sum, { up, down }) => sum + up + down, 0)
   return total === 0 ? [] : [`${formatList(parts)} ${total === 1 ? 'is' : 'are'} up.`]
 }
 
-function describeUnknown(tallies: readonly Tally[]): string[] {
+function describeUnknown(tallies: readonly NamedTally[]): string[] {
   const parts = tallies.flatMap(({ noun, unknown }) => (unknown > 0 ? formatCount(unknown, noun) : []))
   return parts.length === 0 ? [] : [`The state of ${formatList(parts)} is unknown.`]
 }
