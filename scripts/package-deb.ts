@@ -96,7 +96,7 @@ function writeControlFiles(
       content: regularFiles.flatMap(({ path }) => (path.startsWith('etc/') ? `/${path}\n` : [])).join(''),
       mode: 0o644,
     },
-    ...['postinst', 'prerm', 'postrm'].map((path) => ({ path, content: readTemplate(path), mode: 0o755 })),
+    ...['preinst', 'postinst', 'prerm', 'postrm'].map((path) => ({ path, content: readTemplate(path), mode: 0o755 })),
   ])
 }
 

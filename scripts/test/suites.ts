@@ -71,7 +71,7 @@ export function selectForSuite<Row>(rows: readonly Row[], isQuickRow: (row: Row)
 const DEEP_ONLY_TEST_PATTERNS = [
   'test/e2e/{alerts-kill,pair/chaos,pair/mixed-versions}.test.ts',
   'test/{faces/grafana,images/podman}.test.ts',
-  'test/packages/{lxc-release,lxc-retry,npm}.test.ts',
+  'test/packages/{deb-going-back,lxc-release,lxc-retry,npm}.test.ts',
   // These check that the simulations notice a bug. The stories that check the program itself run in CI.
   'test/sim/**/{mutants,self-tests/*}.test.ts',
   'test/sim/problems/{newest-message,properties,wording}.test.ts',

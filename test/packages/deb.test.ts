@@ -106,7 +106,15 @@ describe.skipIf(reason)('the Debian package', () => {
       until proxmox-watchdog uninstall-check; do sleep 0.5; done`)
     expect(upgraded).toMatchObject({ code: 0, output: expect.stringMatching(/\t1\.1\n(?:.*\n)*.*new disks/) })
     expect(upgraded.output).toContain('An outlet is off for a power cycle.')
+    expect(upgraded.output).toContain('was copied to /var/backups/proxmox-watchdog/1.0.')
     expect(await property('ActiveState')).toBe('active')
+  })
+
+  test('the room that the copy of the state leaves is enough to unpack the Debian package', async () => {
+    const { output } = await debian.root(`dpkg-query --show --showformat '\${Installed-Size}\n' proxmox-watchdog
+      sed -n 's/^spare_mib=//p' /var/lib/dpkg/info/proxmox-watchdog.preinst`)
+    const [installedKib = Number.NaN, spareMib = 0] = output.split('\n').map(Number)
+    expect(installedKib / 1024).toBeLessThan(spareMib)
   })
 
   test('the Debian package installs bash completion', async () => {
