@@ -31,7 +31,7 @@ const baseline = await countPerMinute(acceptSelfCut)
 const buildRow = (kind: keyof typeof measured, max: number, name: string, unit = 'calls') =>
   rowWithAbsoluteLimit(max, { name, measured: measured[kind], baseline: baseline[kind], unit })
 const rows = [
-  buildRow('all', 30, 'calls a minute to a single node that carries the watchdog (peer: with acceptSelfCut)'),
+  buildRow('all', 28, 'calls a minute to a single node that carries the watchdog (peer: with acceptSelfCut)'),
   buildRow('journal', 5, 'those of them that read the journal'),
   buildRow('costMs', MAX_LONE_NODE_COST_MS, 'what they cost the node, by the prices of Proxmox VE 9.2', 'CPU ms'),
 ]

@@ -20,7 +20,7 @@ const PRICES_MS: readonly (readonly [RegExp, number])[] = [
 const USUAL_PRICE_MS = 10
 
 /** The limit for a minute of requests to an idle single node that carries the watchdog. */
-export const MAX_LONE_NODE_COST_MS = 700
+export const MAX_LONE_NODE_COST_MS = 670
 
 /** Counts the requests that Proxmox serves from now on, those of them that read a journal, and what they cost it. */
 export function countRequests({ api }: Site) {
