@@ -83,7 +83,7 @@ describe.skipIf(reason)('the copy of the state before an upgrade', () => {
 
   test('an upgrade copies the databases and their logs under the old version, for root only', async () => {
     const output = await run(`cd ${STATE}; mkdir breadcrumbs
-      touch accounts.sqlite{,-journal} state.sqlite-shm lock.sqlite breadcrumbs/1.json
+      touch accounts.sqlite{,-journal,-wal} state.sqlite-shm lock.sqlite breadcrumbs/1.json
       deb 2; cmp state.sqlite ${COPIES}/1/state.sqlite`)
     expect(output).toContain(`The state in ${STATE} was copied to ${COPIES}/1.`)
     expect(toLines(await run(`cd ${COPIES}; stat -c '%n %a %U' . 1 1/*`))).toEqual([
@@ -91,6 +91,7 @@ describe.skipIf(reason)('the copy of the state before an upgrade', () => {
       '1 700 root',
       '1/accounts.sqlite 600 root',
       '1/accounts.sqlite-journal 600 root',
+      '1/accounts.sqlite-wal 600 root',
       '1/state.sqlite 600 root',
       '1/state.sqlite-wal 600 root',
     ])

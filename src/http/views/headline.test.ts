@@ -33,6 +33,7 @@ const NOTICES = Array.from({ length: MAX_PAGE_ALERTS + 1 }, (_, index) => fullDi
 const HEALTHY = healthySiteState()
 const ISOLATED = healthySiteState({ liveRound: { now: { ...HEALTHY.liveRound.now, isolatedSince: ago(MINUTE) } } })
 const STARTING = { current: healthySiteState({ liveHosts: {} }), wrong: { ready: false } }
+const SCANNING = { applicationChoices: () => ({ getFirstScan: () => ({ scannedGuests: 1, totalGuests: 2 }) }) as never }
 const UNHEALTHY = { wrong: { live: false, reasons: ['A round was lost.'] } }
 
 test.each<[string, string, Partial<FakeDaemon>]>([
@@ -48,6 +49,7 @@ test.each<[string, string, Partial<FakeDaemon>]>([
   ['an unhealthy watchdog', 'yes', UNHEALTHY],
   ['an isolated watchdog', 'yes', { current: ISOLATED }],
   ['a watchdog that has just started', 'unknown', STARTING],
+  ['the first scan for applications', 'unknown', SCANNING],
   ['a start during a repair', 'unknown', { current: powerCyclingState(), wrong: { ready: false } }],
   ['a host whose verdict is pending', 'unknown', pve2(hostNow('pve2', 'up', 2))],
   ['a cluster that cannot be read', 'unknown', cluster([], ago(HOUR))],
@@ -61,6 +63,17 @@ test.each<[string, string, Partial<FakeDaemon>]>([
   ['more alerts than are listed', 'unknown', firing(...NOTICES)],
 ])('for %s, needsOwner is "%s"', async (_, needsOwner, situation) => {
   expect((await assess(situation)).summary.needsOwner).toBe(needsOwner)
+})
+
+test('a reason to ring needs the owner, although a power failure that is handled has the headline', async () => {
+  const daemon = Object.assign(new FakeDaemon(), firing(fullDisk()))
+  const status = buildStatusView(daemon, [])
+  const problems = status.problems?.flatMap((problem) => [
+    { ...problem, id: 'power', kind: 'power', status: 'handled', needsPerson: false, hasRingReason: false } as const,
+    { ...problem, needsPerson: false, hasRingReason: true },
+  ])
+  const { headline, summary } = await assessSite(daemon, { ...status, problems }, [])
+  expect([headline.tone, summary.needsOwner]).toEqual(['warning', 'yes'])
 })
 
 test('the summary has the numbers of the headline, without stopped guests and those that a tag silences', async () => {

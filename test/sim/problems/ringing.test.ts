@@ -101,6 +101,28 @@ test('a webhook with sends: problems, as the only channel, is silent for a repai
   expect(posts().filter((post) => post.startsWith('ring'))).toEqual([expect.stringContaining('pve1 is down')])
 })
 
+test('a webhook with sends: problems rings with the last message in quiet hours, as Slack does', async () => {
+  const channels = [
+    { name: 'slack', type: 'slack', webhook: { env: 'WEBHOOK' } },
+    { name: 'webhook', type: 'webhook', url: 'http://192.0.2.90/notify', sends: 'problems' },
+  ]
+  const spec = {
+    ...LONE,
+    watchdog: 'guest',
+    router: 'guest',
+    upses: 'one',
+    battery: 'small',
+    primary: 'upsmon',
+  } as const
+  const { site, wait, audience } = await open(spec, QUIET_HOURS, { channels })
+  const posts = (channel) =>
+    audience.on(channel).map(({ message, text }) => `${findLoudness(message, 'problems')}: ${text}`)
+  site.act({ kind: 'mains-off' })
+  expect(await wait(20, () => !site.network.isRouting)).toBe(true)
+  expect(posts('webhook')).toEqual([expect.stringMatching(/^ring: .*opnsense/s)])
+  expect(posts('webhook')).toEqual(posts('slack'))
+})
+
 test('in dry-run mode, a hang is not called handled', async () => {
   const { site, wait, posts, rings } = await open({}, {}, { mode: 'dry-run' })
   site.act({ kind: 'hang', host: 'pve3' })
