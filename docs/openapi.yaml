@@ -119,7 +119,7 @@ paths:
                     description: whether you are needed, and the counts of the headline, for dashboards; absent in older versions
                     type: object
                     properties:
-                      needsOwner: { type: string, description: "`yes`, `no`, or `unknown` if this instance cannot tell; treat any value but `no` as not all clear" }
+                      needsOwner: { type: string, description: "`yes`, `later` for a warning that can wait, `no`, or `unknown` if this instance cannot tell; only `no` is an all-clear" }
                       hosts:
                         type: object
                         properties:

@@ -171,7 +171,9 @@ const tallySchema = z.object({ up: z.int(), down: z.int(), unknown: z.int() })
 const summarySchema = z.object({
   needsOwner: z
     .string()
-    .describe('`yes`, `no`, or `unknown` if this instance cannot tell; treat any value but `no` as not all clear'),
+    .describe(
+      '`yes`, `later` for a warning that can wait, `no`, or `unknown` if this instance cannot tell; only `no` is an all-clear',
+    ),
   hosts: tallySchema,
   guests: tallySchema.describe('without the guests that were stopped on purpose, or that Proxmox has not listed yet'),
   applications: tallySchema.describe('without the applications that may be off, or that only the leader probes'),

@@ -42,10 +42,14 @@ test.each<[string, string, Partial<FakeDaemon>]>([
   ['a host that is being power-cycled', 'no', { current: powerCyclingState() }],
   ['a notice', 'no', firing(fullDisk({ severity: 'info' }))],
   ['a silenced alert', 'no', firing(fullDisk({ muted: { by: 'silence', id: 1, sinceMs: 0 } }))],
-  ['a warning that nothing will repair', 'yes', firing(fullDisk({ severity: 'warning' }))],
+  ['a warning that nothing will repair', 'later', firing(fullDisk({ severity: 'warning' }))],
   ['a critical alert', 'yes', firing(fullDisk())],
   ['an acknowledged alert', 'yes', firing(fullDisk({ acknowledged: { by: 'anna', atMs: NOON.wallMs, comment: '' } }))],
-  ['a warning during a repair', 'yes', { current: powerCyclingState(), ...firing(fullDisk({ severity: 'warning' })) }],
+  [
+    'a warning during a repair',
+    'later',
+    { current: powerCyclingState(), ...firing(fullDisk({ severity: 'warning' })) },
+  ],
   ['an unhealthy watchdog', 'yes', UNHEALTHY],
   ['an isolated watchdog', 'yes', { current: ISOLATED }],
   ['a watchdog that has just started', 'unknown', STARTING],
@@ -74,6 +78,14 @@ test('a reason to ring needs the owner, although a power failure that is handled
   ])
   const { headline, summary } = await assessSite(daemon, { ...status, problems }, [])
   expect([headline.tone, summary.needsOwner]).toEqual(['warning', 'yes'])
+})
+
+test('a red problem whose alerts are still pending neither calls the owner nor gives an all-clear', async () => {
+  const daemon = Object.assign(new FakeDaemon(), firing(fullDisk()))
+  const status = buildStatusView(daemon, [])
+  const problems = status.problems?.map((problem) => ({ ...problem, needsPerson: false, alerts: [] }))
+  const { headline, summary } = await assessSite(daemon, { ...status, problems }, [])
+  expect([headline.tone, summary.needsOwner]).toEqual(['critical', 'unknown'])
 })
 
 test('the summary has the numbers of the headline, without stopped guests and those that a tag silences', async () => {

@@ -68,15 +68,17 @@ function countUnlistedAlerts({ health }: Status): number {
 }
 
 /**
- * The owner is needed if the headline is red, or if an amber problem waits for a person. As in the headline, an
- * acknowledged problem still counts, and a silenced one does not.
+ * The owner is needed now for what is red, and later for an amber problem that waits for a person. As in the headline,
+ * an acknowledged problem still counts, and a silenced one does not.
  */
 function assessNeedForOwner(site: Site, problems: readonly ProblemRow[], { tone }: Headline, counts: Counts) {
   const waitingIds = new Set(site.status.problems?.filter(({ needsPerson }) => needsPerson).map(({ id }) => id))
-  const isNeeded = (problem: ProblemRow) =>
-    problem.tone === 'critical' || (problem.tone === 'warning' && waitingIds.has(problem.id))
-  if (tone === 'critical' || problems.some(isNeeded)) return 'yes'
-  return tone === 'unknown' || mayMissProblems(site, counts) ? 'unknown' : 'no'
+  const critical = problems.filter((problem) => problem.tone === 'critical')
+  // A node is red for a few seconds before the probes show whether it can be repaired. No alert has fired by then.
+  const isConfirmed = ({ id, alerts }: ProblemRow) => waitingIds.has(id) || alerts.length > 0
+  if (findWatchdogWarning(site.status) !== undefined || critical.some(isConfirmed)) return 'yes'
+  if (critical.length > 0 || tone === 'unknown' || mayMissProblems(site, counts)) return 'unknown'
+  return problems.some((problem) => problem.tone === 'warning' && waitingIds.has(problem.id)) ? 'later' : 'no'
 }
 
 function mayMissProblems({ status, models, firstScan }: Site, counts: Counts): boolean {
