@@ -14,7 +14,7 @@ const SCRAPES = 100
  */
 const BATCHES = 3
 const WARM_UP_SCRAPES = 100
-const MAX_RATIOS = { '/metrics': { p99: 2.05, mean: 1.5 }, '/pve': { p99: 3.2, mean: 1.5 } }
+const MAX_RATIOS = { '/metrics': { p99: 2.05, mean: 0.9 }, '/pve': { p99: 3.2, mean: 1.5 } }
 
 /**
  * Measures complete HTTP scrapes over loopback. The cluster data is replaced before each scrape, so no cached result is
