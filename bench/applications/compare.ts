@@ -6,7 +6,8 @@ import { LARGE } from '../idle.ts'
 import { type BenchModule, rowWithMaxRatio } from '../row.ts'
 import { GUEST_RANGE } from './guests.ts'
 
-const MAX_RATIO = 1.5
+/** The first five minutes of a cluster's first scan have ten times as many rounds, because its owner may be waiting. */
+const MAX_RATIOS = { 'halfway through the first scans': 2, 'all watched': 1.5 }
 const SITE_PROGRAM = fileURLToPath(new URL('./site.ts', import.meta.url))
 const UNSHARE = [...(process.getuid?.() === 0 ? [] : ['--user', '--map-root-user']), '--net']
 /** This script gets the path of `ip` as $0, and the command to run as its arguments. */
@@ -35,7 +36,7 @@ export const benchApplications: BenchModule = async () => {
   return [toRow('halfway through the first scans', scanningMs, baseline), toRow('all watched', steadyMs, baseline)]
 }
 
-function toRow(stage: string, measured: number, baseline: number) {
+function toRow(stage: keyof typeof MAX_RATIOS, measured: number, baseline: number) {
   const name = `CPU per minute with 1,000 applications, ${stage} (peer: no discovery)`
-  return rowWithMaxRatio(MAX_RATIO, { name, measured, baseline, unit: 'CPU ms' })
+  return rowWithMaxRatio(MAX_RATIOS[stage], { name, measured, baseline, unit: 'CPU ms' })
 }
