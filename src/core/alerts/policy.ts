@@ -42,7 +42,7 @@ export type AlertPolicy = {
 /** The mode limits what the buttons of a channel may do. `repair` includes `acknowledge`. */
 export type ButtonMode = 'acknowledge' | 'repair'
 
-/** What a webhook or a command gets: each alert, which is the default, or the posts that a person gets. */
+/** A webhook or a command gets either each alert, which is the default, or the posts that a person gets. */
 export type SendMode = 'alerts' | 'problems'
 
 /** Reports whether a channel gets the posts for people. The other channels feed a program, and get each alert. */

@@ -28,7 +28,7 @@ export function isLoneNode({ status, resources, votes, ha }: SectionReadings): b
 
 /**
  * Reads a section of a lone node with fewer requests, or returns undefined if it has to be read in full. A refresh
- * precedes an action, so it relies on no earlier response.
+ * may precede an action, so it always asks the node about HA and the QDevice.
  */
 export async function readSparingly(
   section: Section,
