@@ -78,6 +78,8 @@ export type ProblemAlert = {
   readonly guestState?: GuestState
   /** True if the guest's start waits for something that the owner may be able to change, such as a share. */
   readonly isHeldUp?: boolean
+  /** Whether the guest has been started again, but has not shown a sign of life yet. */
+  readonly isBooting?: boolean
   /** Set while the alert announces an action that the owner can still cancel. */
   readonly isAnnouncement?: true
   /** When a failure stopped the alert's guest. */

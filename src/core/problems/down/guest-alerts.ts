@@ -27,7 +27,7 @@ export function reportsStoppedGuest(name: string | undefined): boolean {
   return isAlert(name, 'PveGuestOomKilled', 'PveGuestNotStarted', ...GUEST_DOWN_ALERTS)
 }
 
-type GuestStanding = Pick<ProblemAlert, 'guestState' | 'downMs' | 'isHeldUp'>
+type GuestStanding = Pick<ProblemAlert, 'guestState' | 'downMs' | 'isHeldUp' | 'isBooting'>
 
 /** With one of these holds, a guest only waits for its turn. */
 const QUEUE_HOLDS: readonly unknown[] = [undefined, 'task', 'starting', 'node-not-ready', 'unread']
@@ -61,7 +61,7 @@ function assessKill(site: Site, guest: GuestModel, context: ClusterContext, star
 export function assessGuest(site: Site, guest: GuestModel, context: ClusterContext): GuestStanding {
   const stop = context.evidence.guestRuns?.[guest.id]?.stop
   if (guest.frozen === undefined && awaitsSignOfLife(guest, context))
-    return { guestState: 'returning', downMs: findWaitStartMs(guest, context) }
+    return { guestState: 'returning', downMs: findWaitStartMs(guest, context), isBooting: true }
   if (stop === undefined) return guest.running && guest.frozen === undefined ? { guestState: 'back' } : {}
   const { nowS, bootedS = 0 } = getNodeTimes(context.model, guest.node)
   const downMs = context.model.at.wallMs - (nowS - Math.max(stop.atS, bootedS)) * 1000

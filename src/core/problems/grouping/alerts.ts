@@ -130,7 +130,9 @@ function findStake(
 }
 
 function rewordGuestAlert(site: ProblemContext | undefined, alert: ProblemAlert): ProblemAlert {
-  const { name, labels, guestState, guestTitle = labels.guest } = alert
+  const { name, labels, guestState, isBooting, guestTitle = labels.guest } = alert
+  if (name === 'PveGuestDown' && isBooting)
+    return { ...alert, description: `${guestTitle} has been started, but has not shown a sign of life yet.` }
   if (guestState !== 'intended') return quoteFailedStart(alert, site)
   if (isAboutSleep(site, labels)) return { ...alert, summary: `${guestTitle} has gone to sleep` }
   if (name !== 'PveGuestDown') return alert

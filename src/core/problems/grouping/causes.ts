@@ -192,7 +192,9 @@ export function findCause(
   for (const selector of by) {
     if (excludesStorage && (typeof selector === 'string' || selector.same !== 'guest')) continue
     const explains = buildCauseMatcher(site, selector, labels, startsMs)
-    const allowedLeadMs = ({ kind }: Cause) => {
+    const allowedLeadMs = ({ kind, labels: causeLabels }: Cause) => {
+      // A guest may have been stopped for any length of time before the boot in which it sticks.
+      if (isAlert(causeLabels?.alertname, 'PveGuestStuck')) return Number.POSITIVE_INFINITY
       // The start time of a power failure or an update is known exactly, so no margin for detection delay is needed.
       const isExact = (kind === 'power' || kind === 'update') && selector !== kind
       return isExact || (selector === 'host' && isOwnFault) ? 0 : MAX_ALERT_LEAD_TIME_MS

@@ -100,10 +100,29 @@ export function listCurrentParts(
     .filter((cause) => isSameProblem(known, cause) && !hasTurnedIntoWork(cause))
   if (parts.length > 0) return parts
   // The alert that opened the problem, or what outlasts planned work, may turn out to have another cause.
-  const deeperCauses = ongoing
-    .filter(({ alert }) => known.kind === 'work' || alert.name === known.labels?.alertname)
+  const openers = ongoing.filter(({ alert }) => known.kind === 'work' || alert.name === known.labels?.alertname)
+  const deeperCause = openers
     .flatMap(({ alert }) => findCause(site, alert, causes) ?? [])
-  return deeperCauses.filter(({ id }) => id !== known.id).slice(0, 1)
+    .find(({ id }) => id !== known.id)
+  if (deeperCause !== undefined) return [deeperCause]
+  const stoppedGuests = openers.flatMap(({ alert }) => (alert.name === 'PveGuestDown' ? alert : []))
+  return known.kind === 'group' ? followStoppedGuests(site, known, stoppedGuests, causes) : []
+}
+
+/**
+ * The alert about a stopped guest outlasts that stop: it goes on while the guest boots, and if it crashes in that boot.
+ * A shutdown by the owner ends the problem instead, because the history leaves out the problems of intended stops.
+ */
+function followStoppedGuests(
+  site: ProblemContext,
+  known: Cause,
+  alerts: readonly ProblemAlert[],
+  causes: readonly Cause[],
+): readonly Cause[] {
+  const stoppedAgain = alerts.find(({ guestState }) => guestState === 'unexplained')
+  const cause = stoppedAgain && assignAlertToCause(site, stoppedAgain, causes)?.cause
+  if (cause !== undefined) return [cause]
+  return alerts.some(({ isBooting }) => isBooting) ? [known] : []
 }
 
 /** Returns the record as it is with these parts. */

@@ -78,8 +78,6 @@ export class Chronicle {
   readonly resetWhileWedged = new Set<string>()
   /** The nodes whose outlet had just been turned off when another node hung. */
   readonly cutBeforeOtherHang = new Set<string>()
-  /** The guests that had stopped without a task, and that the owner has started again, until they are back. */
-  readonly startedAfterCrash = new Set<string>()
   /** The repairs that the owner had to make during the night. */
   readonly repairs: string[] = []
   /** How many passing faults of the network, the devices and the watchdog's machine are under way. */
@@ -259,7 +257,6 @@ export class Chronicle {
     // HA remembers the owner's stop across boots.
     const isHeldByHa = service !== undefined && this.stoppedGuests.get(guest)?.isThroughProxmox === true
     if ((isBack || isDueAtBoot) && !isHeldByHa) this.stoppedGuests.delete(guest)
-    if (isBack) this.startedAfterCrash.delete(guest.name)
     if (isServing) return
     const absence = this.absenceOf(guest)
     if (absence?.by === 'watchdog' && this.isStuck(guest)) this.#absences.set(guest, { ...absence, by: 'fault' })

@@ -116,8 +116,6 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       chronicle.stoppedGuests.get(subjectGuest)?.isThroughProxmox === false,
     'hung while pveproxy was down': subjectGuest?.running === true && guestAbsence?.isBehindClosedPort === true,
     'its copy runs': subjectGuest !== undefined && chronicle.findRunningCopy(subjectGuest) !== undefined,
-    'stuck when started by hand after a crash':
-      subjectGuest !== undefined && chronicle.startedAfterCrash.has(subject) && chronicle.isStuck(subjectGuest),
     'upsd shut down by its owner': chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.by === 'owner',
     'only its power devices in reach': network.isSwitchDown,
     'several subnets': spec.subnets !== undefined,

@@ -233,7 +233,6 @@ export class Faults {
     await site.sleep(forMs)
     if (chronicle.absenceOf(guest) !== absence) return true
     chronicle.repairs.push('the owner restarted a guest that had failed')
-    if (action.kind === 'guest-stop') chronicle.startedAfterCrash.add(action.guest)
     for (const kind of ['guest-stop', 'guest-start'] as const)
       chronicle.as('owner', () => site.act({ kind, guest: action.guest }))
     return true

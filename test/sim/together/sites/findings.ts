@@ -87,7 +87,6 @@ export type Circumstance =
   | 'powered off just before its node failed'
   | 'hung while pveproxy was down'
   | 'its copy runs'
-  | 'stuck when started by hand after a crash'
   | 'pveproxy down since the shutdown'
   | 'upsd shut down by its owner'
   | 'only its power devices in reach'

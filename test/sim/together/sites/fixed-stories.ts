@@ -1125,4 +1125,12 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
     broke: 'untrue',
     ...drawStory(40114),
   },
+  'a VM that its owner starts after a crash is not said to run again while it is stuck in its boot': {
+    broke: 'resolved too early',
+    site: { nodes: '1', agent: 'postgres' },
+    episodes: [
+      [0, 'guest sticks', 'postgres'],
+      [0.2, 'guest crashes', 'postgres', 8],
+    ],
+  },
 }

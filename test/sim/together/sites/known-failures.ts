@@ -357,18 +357,4 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     story: drawStory(1000108),
     matches: (finding) => is(finding, 'not reported', 'its copy runs') && finding.subject === 'standin',
   },
-  {
-    title: 'a VM that its owner starts after a crash is said to run again, although it is stuck in its boot',
-    story: {
-      site: { nodes: '1', agent: 'postgres' },
-      episodes: [
-        [0, 'guest sticks', 'postgres'],
-        [0.2, 'guest crashes', 'postgres', 8],
-      ],
-    },
-    matches: (finding) =>
-      is(finding, 'resolved too early', 'stuck when started by hand after a crash') ||
-      (is(finding, 'untrue', 'stuck when started by hand after a crash') &&
-        finding.sentence.includes('is running again')),
-  },
 ]
