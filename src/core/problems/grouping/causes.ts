@@ -443,6 +443,10 @@ function describeStoppedGuest(site: ProblemContext, alert: ProblemAlert): Cause 
   return { ...cause, id: `alert/${group}/${cluster}/${Math.floor(stoppedMs / STOP_PERIOD_MS)}`, kind: 'group' }
 }
 
+export function isIntendedStop({ id }: Cause): boolean {
+  return id.startsWith('alert/intended/')
+}
+
 /** Lists the guests that depend on a storage and are running or should be, as lines for the problem's consequences. */
 function describeDependentGuests(site: ProblemContext, { cluster, storage = '', node }: Labels): Cause['effects'] {
   const guests = (findClusterModel(site, cluster)?.guests ?? []).filter(

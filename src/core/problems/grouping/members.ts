@@ -56,6 +56,16 @@ export function isLeftBehind(member: ProblemMember, { hasEnded, hosts }: Cause):
   )
 }
 
+/** Leaves out the end of a stuck boot if the alert about the same guest's stop has ended later, and so has the last word. */
+export function withoutOutlastedBoots(members: readonly ProblemMember[]): readonly ProblemMember[] {
+  const isOutlasted = ({ labels, endsMs = Number.POSITIVE_INFINITY }: ProblemAlert) =>
+    members.some(
+      ({ alert }) =>
+        alert.name === 'PveGuestDown' && alert.labels.guest === labels.guest && (alert.endsMs ?? 0) >= endsMs,
+    )
+  return members.filter(({ alert }) => alert.name !== 'PveGuestStuck' || !isOutlasted(alert))
+}
+
 /** Only a delivery ends these alerts, so a message that arrives has disproved them. */
 export function isAboutDelivery({ alert: { name } }: Pick<ProblemMember, 'alert'>): boolean {
   return name === 'WatchdogUplinkDown' || name === 'WatchdogChannelFailing'

@@ -1,3 +1,4 @@
+import { isAlert } from '../../alert-catalog/names.ts'
 import { isAlive } from '../../power/presence/presence.ts'
 import { measureSinceMs } from '../../queries/clock-step.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
@@ -6,7 +7,7 @@ import { findGuestsDownMs, reportsStoppedGuest } from '../down/guest-alerts.ts'
 import { toGuestRecordKey } from '../down/guests.ts'
 import type { DownRecord } from '../down/types.ts'
 import type { ProblemAlert } from '../types.ts'
-import { assignAlertToCause, type CauseAssignment, findCause } from './causes.ts'
+import { alertToCause, assignAlertToCause, type CauseAssignment, findCause, isIntendedStop } from './causes.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
 import { followDowntime } from './downtime.ts'
 import { describeMissingGuests, type GuestFate, listGuestFates } from './guests.ts'
@@ -100,29 +101,31 @@ export function listCurrentParts(
     .filter((cause) => isSameProblem(known, cause) && !hasTurnedIntoWork(cause))
   if (parts.length > 0) return parts
   // The alert that opened the problem, or what outlasts planned work, may turn out to have another cause.
-  const openers = ongoing.filter(({ alert }) => known.kind === 'work' || alert.name === known.labels?.alertname)
-  const deeperCause = openers
+  const deeperCause = ongoing
+    .filter(({ alert }) => known.kind === 'work' || alert.name === known.labels?.alertname)
     .flatMap(({ alert }) => findCause(site, alert, causes) ?? [])
     .find(({ id }) => id !== known.id)
-  if (deeperCause !== undefined) return [deeperCause]
-  const stoppedGuests = openers.flatMap(({ alert }) => (alert.name === 'PveGuestDown' ? alert : []))
-  return known.kind === 'group' ? followStoppedGuests(site, known, stoppedGuests, causes) : []
+  return deeperCause === undefined ? followStoppedGuests(site, known, ongoing, causes) : [deeperCause]
 }
 
 /**
- * The alert about a stopped guest outlasts that stop: it goes on while the guest boots, and if it crashes in that boot.
- * A shutdown by the owner ends the problem instead, because the history leaves out the problems of intended stops.
+ * The alert about a guest that has failed outlasts that stop: it goes on while the guest boots, and if it stops in that
+ * boot. Its problem then goes on too, and says what has become of the guest.
  */
 function followStoppedGuests(
   site: ProblemContext,
   known: Cause,
-  alerts: readonly ProblemAlert[],
+  ongoing: readonly ProblemMember[],
   causes: readonly Cause[],
 ): readonly Cause[] {
-  const stoppedAgain = alerts.find(({ guestState }) => guestState === 'unexplained')
-  const cause = stoppedAgain && assignAlertToCause(site, stoppedAgain, causes)?.cause
-  if (cause !== undefined) return [cause]
-  return alerts.some(({ isBooting }) => isBooting) ? [known] : []
+  if (!isAlert(known.labels?.alertname, 'PveGuestDown', 'PveGuestStuck') || isIntendedStop(known)) return []
+  const alerts = ongoing.flatMap(({ alert }) => (alert.name === 'PveGuestDown' ? alert : []))
+  const alert =
+    alerts.find(({ guestState }) => guestState === 'unexplained') ??
+    alerts.find(({ guestState, isBooting }) => isBooting || guestState === 'intended')
+  if (alert === undefined) return []
+  const cause = assignAlertToCause(site, alert, causes)?.cause ?? alertToCause(alert)
+  return [{ ...cause, id: known.id, kind: 'group' }]
 }
 
 /** Returns the record as it is with these parts. */
@@ -134,7 +137,7 @@ export function followProblem(
 ): ProblemRecord {
   const [first] = parts
   const next = first === undefined ? clearCause(site, record, members) : renewCause(site, record, members, first, parts)
-  const downMs = next.cause.downMs ?? findGuestsDownMs(members.filter(isOngoing).map(({ alert }) => alert))
+  const downMs = next.cause.downMs ?? findGuestsDownMs(listFailures(next, members))
   const { down } = toSituation(next, members, site.down?.records ?? [], site.now.wallMs)
   const fates = listGuestFates(site, next.cause)
   const guests = [...fates.map(({ key }) => key), ...listPlanGuests(site, next.cause)]
@@ -144,6 +147,14 @@ export function followProblem(
     downtime: followDowntime(site, countQuickFailure(site, record, members), downMs),
     downEndsMs: followDownEnds(site, record, down, fates),
   }
+}
+
+/** The boot of a guest that is already reported as down can prolong a failure, but is not a new one. */
+function listFailures({ cause, downtime }: ProblemRecord, members: readonly ProblemMember[]): readonly ProblemAlert[] {
+  const alerts = members.filter(isOngoing).map(({ alert }) => alert)
+  const isDown = downtime !== undefined && downtime.endedMs === undefined
+  if (isDown || !isAlert(cause.labels?.alertname, 'PveGuestDown')) return alerts
+  return alerts.filter(({ name, isBooting }) => !(name === 'PveGuestDown' && isBooting))
 }
 
 /** A power failure also takes down guests whose hosts the plan leaves alone, because they stay up or because of dry-run. */

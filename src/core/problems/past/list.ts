@@ -1,6 +1,6 @@
 import type { AlertNames, BuiltInAlertName } from '../../alert-catalog/names.ts'
 import { MINUTE_MS } from '../../time.ts'
-import { alertToCause } from '../grouping/causes.ts'
+import { alertToCause, isIntendedStop } from '../grouping/causes.ts'
 import { isUrgentRole } from '../grouping/members.ts'
 import type { ProblemRecord } from '../grouping/record.ts'
 import { type Cause, getBeginMs } from '../grouping/types.ts'
@@ -85,7 +85,7 @@ function fromRecord(record: ProblemRecord, alertsById: ReadonlyMap<unknown, Prob
   const load = (some: typeof members) => some.flatMap(({ id }) => alertsById.get(id) ?? [])
   const alerts = load(members)
   const lead = load(members.filter(({ left }) => !left))[0] ?? alerts[0]
-  if (lead === undefined || ending?.isFalseAlarm || cause.id.startsWith('alert/intended/')) return undefined
+  if (lead === undefined || ending?.isFalseAlarm || isIntendedStop(cause)) return undefined
   if (cause.planned && cause.kind !== 'power') {
     // Planned work is listed only by what went wrong in it.
     const failures = load(

@@ -3,7 +3,7 @@ import { GUEST_DOWN_ALERTS } from '../down/guest-alerts.ts'
 import { formatPastSummary, formatRoundedDuration, mergeGuestDescriptions } from '../format.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import { countFailuresSince } from '../grouping/downtime.ts'
-import { isAboutDelivery } from '../grouping/members.ts'
+import { isAboutDelivery, withoutOutlastedBoots } from '../grouping/members.ts'
 import type { ProblemRecord, ResolutionSummary, RingTopic } from '../grouping/record.ts'
 import { type Cause, getBeginMs, type ProblemMember } from '../grouping/types.ts'
 import { type Bullet, formatBullets, truncateLines } from './bullets.ts'
@@ -85,7 +85,8 @@ function withoutOutdatedGuests(ending: ResolutionSummary, { nowMs }: MessageCont
  * covers it.
  */
 function describeOutcomes(members: readonly ProblemMember[]): readonly string[] {
-  return members.length > 1 ? truncateLines(mergeGuestDescriptions(members.map(({ alert }) => alert))) : []
+  const alerts = withoutOutlastedBoots(members).map(({ alert }) => alert)
+  return alerts.length > 1 ? truncateLines(mergeGuestDescriptions(alerts)) : []
 }
 
 function formatSection(heading: string, bullets: readonly Bullet[]): readonly string[] {

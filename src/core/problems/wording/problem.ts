@@ -144,6 +144,7 @@ function listConsequences(cause: Cause, members: readonly ProblemMember[]): Cons
   const downGuests = new Set(effects.flatMap((effect) => effect.downGuests ?? []))
   const isRepeated = ({ alert, role }: ProblemMember) =>
     (alert.name === 'PveGuestDown' && downGuests.has(alert.labels.guest ?? '')) ||
+    (alert.name === 'PveGuestDown' && alert.isBooting && alert.labels.guest === cause.guest) ||
     (role === 'why' && isRebootInTitle) ||
     (kind === 'storm' && alert.name === 'ProxmoxHostDown')
   // A loss of quorum can open a problem before the host that caused it is known to be down.

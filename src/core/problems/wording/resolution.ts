@@ -25,7 +25,13 @@ import { listCurrentAlerts } from '../grouping/alerts.ts'
 import { findCause, findLocalStorageNode } from '../grouping/causes.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import { describeGuestFates, type GuestFate, listGuestFates } from '../grouping/guests.ts'
-import { isAboutDelivery, isOngoing, isPrimaryAlert, isRepairNotice } from '../grouping/members.ts'
+import {
+  isAboutDelivery,
+  isOngoing,
+  isPrimaryAlert,
+  isRepairNotice,
+  withoutOutlastedBoots,
+} from '../grouping/members.ts'
 import { describeDryRunStages } from '../grouping/power.ts'
 import type { ProblemRecord, ResolutionSummary } from '../grouping/record.ts'
 import { areGuestsUnread } from '../grouping/settling.ts'
@@ -73,7 +79,7 @@ export function buildResolutionSummary(
     site,
     cause,
     { goneMs, backMs },
-    members.filter((member) => !isRepairNotice(member)),
+    withoutOutlastedBoots(members).filter((member) => !isRepairNotice(member)),
   )
   const repairs = describeGuestRepairs(site, cause, members, fates)
   const endsMs = members.map(({ alert, role }) => (role === 'why' ? 0 : (alert.endsMs ?? 0)))

@@ -44,62 +44,6 @@ test('a VM that sticks in its boot after a crash rings once after 15 minutes, an
   expect(posts(/RESOLVED/)).toHaveLength(1)
 })
 
-/** A VM stops by itself, which rings. Its owner starts it, and six minutes later it has not answered yet. */
-async function openSlowBoot() {
-  const night = await open({}, { agent: true, onboot: true })
-  const { guest, act, wait, posts } = night
-  await wait(2)
-  act({ kind: 'guest-stop' })
-  await wait(5)
-  expect(posts(/./)).toEqual([expect.stringMatching(/CRITICAL wiki/)])
-  act({ kind: 'guest-start' })
-  await wait(2, () => guest.running)
-  act({ kind: 'guest-hang' })
-  await wait(6)
-  return night
-}
-
-test('a VM that has stopped by itself, and that its owner starts, gets no further post until it answers', async () => {
-  const { site, guest, wait, posts } = await openSlowBoot()
-  expect(posts(/./)).toHaveLength(1)
-  const { problems } = await createOverviewBuilder(site.watchdog.daemon)()
-  expect(problems.map(({ detail }) => detail)).toEqual([expect.stringContaining('wiki (102) has been started')])
-  guest.system.frozen = undefined
-  await wait(3)
-  expect(posts(/./).slice(1)).toEqual([expect.stringMatching(/RESOLVED wiki \(102\) is running again/)])
-})
-
-test('a VM that sticks in the boot that its owner starts rings for that, and gets one all-clear', async () => {
-  const { guest, wait, posts } = await openSlowBoot()
-  await wait(15)
-  expect(posts(/CRITICAL|RESOLVED/).slice(1)).toEqual([expect.stringMatching(/no sign of life.*Open its console/s)])
-  guest.system.frozen = undefined
-  await wait(3)
-  expect(posts(/RESOLVED/)).toHaveLength(1)
-})
-
-deepTest('a VM that crashes in the boot that its owner starts rings again, and remains one problem', async () => {
-  const { site, act, wait, posts } = await openSlowBoot()
-  act({ kind: 'guest-stop' })
-  await wait(20)
-  act({ kind: 'guest-start' })
-  await wait(4)
-  expect(posts(/./).map((text) => text.match(/CRITICAL|WARNING|RESOLVED/)[0])).toEqual([
-    'CRITICAL',
-    'CRITICAL',
-    'RESOLVED',
-  ])
-  expect((await loadPastProblems(site.watchdog.daemon)).problems).toHaveLength(1)
-})
-
-deepTest('a crash stays in the history if the owner shuts the VM down in its next boot', async () => {
-  const { site, act, wait, posts } = await openSlowBoot()
-  act({ kind: 'guest-shutdown' })
-  await wait(20)
-  expect(posts(/CRITICAL|RESOLVED/)).toHaveLength(1)
-  expect((await loadPastProblems(site.watchdog.daemon)).problems).toHaveLength(1)
-})
-
 deepTest('the ring, the closing message and the history tell one story about a stuck VM', async () => {
   const { site, audience, guest, act, wait, stick, posts } = await open(
     { watchdog: 'guest', outlets: 'none' },

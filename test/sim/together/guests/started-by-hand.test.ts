@@ -1,0 +1,118 @@
+import { expect, test } from 'vitest'
+import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
+import { loadPastProblems } from '../../../../src/http/page/past-problems.ts'
+import { deepTest } from '../../../support/sampling.ts'
+import { Audience } from '../../problems/audience.ts'
+import { openSite } from '../open-faults/known-failure.ts'
+
+/** The named VMs stop by themselves, which rings. `posts` lists what is posted after that ring. */
+async function openAfterCrash(...names: string[]) {
+  const audience = new Audience()
+  const find = ({ cluster }, name) => cluster.guests.find((guest) => guest.name === name)
+  const prepare = (site) => {
+    for (const name of names) Object.assign(find(site, name), { agent: true, onboot: true })
+  }
+  const { site, wait } = await openSite({ nodes: '1' }, prepare, audience)
+  const act = (kind, name) => expect(site.act({ kind, guest: find(site, name).id })).toBe(true)
+  const listAll = () => audience.on('slack').map(({ text }) => text)
+  await wait(2)
+  for (const name of names) act('guest-stop', name)
+  await wait(5)
+  expect(listAll()).toEqual([expect.stringContaining('CRITICAL')])
+  return {
+    ...{ site, wait, act },
+    posts: (title = /./) =>
+      listAll()
+        .slice(1)
+        .filter((text) => title.test(text.split('\n')[0])),
+    /** Starts a VM that does not answer until `finishBoot` is called. */
+    async startSlowly(name) {
+      act('guest-start', name)
+      await wait(2, () => find(site, name).running)
+      act('guest-hang', name)
+    },
+    async finishBoot(name) {
+      find(site, name).system.frozen = undefined
+      await wait(3)
+    },
+    listHistory: async () => (await loadPastProblems(site.watchdog.daemon)).problems,
+  }
+}
+
+const ALL_CLEAR = expect.stringMatching(/RESOLVED wiki \(102\) is running again\nFrom/)
+
+test('a crashed VM that boots slowly gets no further post until it answers', async () => {
+  const { site, wait, posts, startSlowly, finishBoot } = await openAfterCrash('wiki')
+  await startSlowly('wiki')
+  await wait(6)
+  expect(posts()).toEqual([])
+  const { problems } = await createOverviewBuilder(site.watchdog.daemon)()
+  expect(problems.map(({ detail }) => detail)).toEqual([expect.stringContaining('wiki (102) has been started')])
+  await finishBoot('wiki')
+  expect(posts()).toEqual([ALL_CLEAR])
+})
+
+test('a crashed VM that sticks in its boot rings for that, and gets one all-clear', async () => {
+  const { wait, posts, startSlowly, finishBoot } = await openAfterCrash('wiki')
+  await startSlowly('wiki')
+  await wait(20)
+  expect(posts(/CRITICAL|RESOLVED/)).toEqual([expect.stringMatching(/no sign of life.*Open its console/s)])
+  expect(posts().join()).not.toContain('is down')
+  await finishBoot('wiki')
+  expect(posts(/RESOLVED/)).toEqual([ALL_CLEAR])
+})
+
+test('a stuck VM rings although another guest is still down', async () => {
+  const { wait, posts, startSlowly } = await openAfterCrash('wiki', 'webshop')
+  await startSlowly('wiki')
+  await wait(13)
+  expect(posts()).toEqual([])
+  await wait(4)
+  expect(posts(/CRITICAL/)).toEqual([expect.stringMatching(/wiki \(102\).*sign of life/)])
+})
+
+deepTest('a VM that keeps crashing in its boot rings once more, and never when it is started', async () => {
+  const { wait, act, posts, startSlowly, listHistory } = await openAfterCrash('wiki')
+  for (let boot = 0; boot < 2; boot += 1) {
+    await startSlowly('wiki')
+    await wait(1)
+    act('guest-stop', 'wiki')
+    await wait(6)
+    expect(posts()).toEqual([expect.stringMatching(/CRITICAL.*is stopped/s)])
+  }
+  act('guest-start', 'wiki')
+  await wait(4)
+  expect(posts().slice(1)).toEqual([ALL_CLEAR])
+  expect(await listHistory()).toHaveLength(1)
+})
+
+for (const minutes of [4, 18]) {
+  deepTest(
+    `a shutdown after ${minutes} minutes of the boot gets no post, and the crash stays in the history`,
+    async () => {
+      const { wait, act, posts, startSlowly, listHistory } = await openAfterCrash('wiki')
+      await startSlowly('wiki')
+      await wait(minutes)
+      const count = posts().length
+      act('guest-shutdown', 'wiki')
+      await wait(10)
+      act('guest-start', 'wiki')
+      await wait(4)
+      expect(posts().slice(count)).toEqual([ALL_CLEAR])
+      expect(await listHistory()).toHaveLength(1)
+    },
+  )
+}
+
+deepTest('the problem of two guests lasts while the second still boots', async () => {
+  const { wait, posts, startSlowly, finishBoot } = await openAfterCrash('wiki', 'webshop')
+  await startSlowly('wiki')
+  await wait(10)
+  await startSlowly('webshop')
+  await wait(7)
+  const count = posts().length
+  await finishBoot('wiki')
+  await wait(1)
+  await finishBoot('webshop')
+  expect(posts().slice(count)).toEqual([expect.stringMatching(/RESOLVED webshop \(100\) and wiki \(102\)/)])
+})
