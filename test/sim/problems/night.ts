@@ -48,6 +48,8 @@ const REWORDED =
 
 function names({ text, message }: Arrival, { summary, description, labels }: MessageAlert): boolean {
   if (text.includes(`storage ${labels.storage} is inactive on every`)) return true
+  // A cluster of two nodes has its loss of quorum worded for the survivor.
+  if (labels.alertname === 'PveQuorumLost' && /\S+ has no quorum without \S+, so/.test(text)) return true
   const plain = (words: string) =>
     stripClusterName(withShortGuestNames(words), labels.cluster ?? '').replaceAll('`', '')
   // Failed backups with the same reason share a sentence.
