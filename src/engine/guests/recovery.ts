@@ -389,11 +389,9 @@ export class GuestRecovery {
       this.#reportedReasons.delete(id)
       const guest = model.guests.find((candidate) => candidate.id === id)
       if (guest !== undefined) this.#recordTime(guest, 'hangEndedAt')
-      this.#setHungAlert(
-        id,
-        false,
-        `VM ${guest === undefined ? id : formatGuestName(guest)} is no longer considered hung.`,
-      )
+      const isStopped = this.#tracks.getState(id).observations.sample?.state === 'stopped'
+      const outcome = isStopped ? 'no longer hung and is now stopped' : 'no longer considered hung'
+      this.#setHungAlert(id, false, `${guest === undefined ? `VM ${id}` : formatGuestName(guest)} is ${outcome}.`)
     }
   }
 

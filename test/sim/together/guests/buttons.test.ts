@@ -93,6 +93,17 @@ test('an ordered reset that does not help gets no all-clear, and rings again eve
   expect(requests()).toEqual(['reset', 'reset'])
 })
 
+deepTest('the last message about two hung VMs that their owner stops says that they are stopped', async () => {
+  const { act, wait, guestPosts } = await openWithPage()
+  for (const guest of ['postgres', 'minecraft']) act('guest-hang', { guest })
+  await wait(7)
+  for (const guest of ['postgres', 'minecraft']) act('guest-shutdown', { guest })
+  await wait(2)
+  expect(guestPosts().at(-1)).toContain(
+    'Each of postgres (101) and minecraft (103) is no longer hung and is now stopped',
+  )
+})
+
 deepTest('of two hung VMs, the one that stays hung has its button', async () => {
   const { act, wait, press, readCard } = await openWithPage()
   act('guest-hang', { guest: 'postgres' })

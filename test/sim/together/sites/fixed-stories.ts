@@ -1133,4 +1133,12 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [0.2, 'guest crashes', 'postgres', 8],
     ],
   },
+  'the last message about a hung VM says that the power failure plan has stopped it': {
+    broke: 'resolved too early',
+    site: { nodes: '1', watchdog: 'guest', agent: 'wiki', upses: 'one', timing: 'clock' },
+    episodes: [
+      [0.2, 'guest hangs', 'wiki', 40],
+      [8, 'blackout', '', 18],
+    ],
+  },
 }
