@@ -52,6 +52,7 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       chronicle.absenceOf(routerNode)?.isAfterPlan === true && traitsOf(spec).firmware !== 'powers on',
     'own outlet off': ownNode !== undefined && ownNode === subjectNode && outlet?.on === false,
     'watchdog just started': world.nowMs - watchdog.startedAtMs < FIRST_ROUND_MS,
+    'clock not yet set': watchdogs.some(({ machine }) => machine.wallClockOffsetMs < 0),
     'standby close to running power':
       spec.watts === '6.5 and 9' && spec.outlets === undefined && subjectNode?.host.state === 'standby',
     'Ceph failed just before it':

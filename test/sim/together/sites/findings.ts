@@ -55,6 +55,7 @@ export type Circumstance =
   | 'router’s node hung when started by hand after the plan'
   | 'own outlet off'
   | 'watchdog just started'
+  | 'clock not yet set'
   | 'standby close to running power'
   | 'Ceph failed just before it'
   | 'router on another node'

@@ -357,4 +357,9 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     story: drawStory(1000108),
     matches: (finding) => is(finding, 'not reported', 'its copy runs') && finding.subject === 'standin',
   },
+  {
+    title: 'an all-clear gives an old time if a Raspberry Pi has not yet corrected its clock after a blackout',
+    story: drawStory(40039),
+    matches: (finding) => is(finding, 'untrue', 'clock not yet set') && finding.sentence.includes('gives an end time'),
+  },
 ]
