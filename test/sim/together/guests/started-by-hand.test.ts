@@ -116,3 +116,33 @@ deepTest('the problem of two guests lasts while the second still boots', async (
   await finishBoot('webshop')
   expect(posts().slice(count)).toEqual([expect.stringMatching(/RESOLVED webshop \(100\) and wiki \(102\)/)])
 })
+
+deepTest('a VM that is started an hour after its crash and sticks in its boot stays one problem', async () => {
+  const { wait, posts, startSlowly, finishBoot, listHistory } = await openAfterCrash('wiki')
+  await wait(55)
+  await startSlowly('wiki')
+  await wait(20)
+  expect(posts(/CRITICAL/)).toEqual([expect.stringMatching(/no sign of life.*Open its console/s)])
+  await finishBoot('wiki')
+  expect(posts(/RESOLVED/)).toEqual([ALL_CLEAR])
+  expect(await listHistory()).toHaveLength(1)
+})
+
+deepTest('a crash in the boot that follows an intended stop is in the history', async () => {
+  const { site, wait } = await openSite({ nodes: '1' }, ({ cluster }) => {
+    const wiki = cluster.guests.find(({ name }) => name === 'wiki')
+    Object.assign(wiki, { agent: true, onboot: true })
+  })
+  const act = (kind) => expect(site.act({ kind, guest: 'wiki' })).toBe(true)
+  await wait(5)
+  act('guest-shutdown')
+  await wait(10)
+  act('guest-start')
+  await wait(0.5)
+  act('guest-stop')
+  await wait(10)
+  act('guest-start')
+  await wait(5)
+  const { problems } = await loadPastProblems(site.watchdog.daemon)
+  expect(problems).toMatchObject([{ sentence: expect.stringContaining('wiki (102) was down') }])
+})
