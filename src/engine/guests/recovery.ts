@@ -390,8 +390,9 @@ export class GuestRecovery {
       const guest = model.guests.find((candidate) => candidate.id === id)
       if (guest !== undefined) this.#recordTime(guest, 'hangEndedAt')
       const isStopped = this.#tracks.getState(id).observations.sample?.state === 'stopped'
-      const outcome = isStopped ? 'no longer hung and is now stopped' : 'no longer considered hung'
-      this.#setHungAlert(id, false, `${guest === undefined ? `VM ${id}` : formatGuestName(guest)} is ${outcome}.`)
+      // The VM may run again by the time that this is sent, so its stop is told in the past tense.
+      const outcome = isStopped ? 'was stopped, which ended its hang' : 'is no longer considered hung'
+      this.#setHungAlert(id, false, `${guest === undefined ? `VM ${id}` : formatGuestName(guest)} ${outcome}.`)
     }
   }
 

@@ -93,15 +93,36 @@ test('an ordered reset that does not help gets no all-clear, and rings again eve
   expect(requests()).toEqual(['reset', 'reset'])
 })
 
-deepTest('the last message about two hung VMs that their owner stops says that they are stopped', async () => {
+deepTest('the last message about two hung VMs that their owner stops says that they were stopped', async () => {
   const { act, wait, guestPosts } = await openWithPage()
   for (const guest of ['postgres', 'minecraft']) act('guest-hang', { guest })
   await wait(7)
   for (const guest of ['postgres', 'minecraft']) act('guest-shutdown', { guest })
   await wait(2)
-  expect(guestPosts().at(-1)).toContain(
-    'Each of postgres (101) and minecraft (103) is no longer hung and is now stopped',
-  )
+  expect(guestPosts().at(-1)).toContain('Each of postgres (101) and minecraft (103) was stopped, which ended its hang')
+})
+
+deepTest('the last message about two hung VMs does not say that one is stopped if it runs again', async () => {
+  const { guest, act, wait, guestPosts } = await openWithPage()
+  for (const name of ['postgres', 'minecraft']) act('guest-hang', { guest: name })
+  await wait(7)
+  act('guest-shutdown', { guest: 'postgres' })
+  await wait(1)
+  act('guest-start', { guest: 'postgres' })
+  await wait(20)
+  getGuestSystem(guest).frozen = undefined
+  await wait(2)
+  expect(guestPosts().at(-1)).not.toMatch(/is (?:now )?stopped/)
+  expect(guestPosts().at(-1)).toContain('postgres (101) was stopped, which ended its hang')
+})
+
+deepTest('the last message about a hung VM that continues does not say that it was stopped', async () => {
+  const { guest, act, wait, guestPosts } = await openWithPage()
+  act('guest-hang')
+  await wait(7)
+  getGuestSystem(guest).frozen = undefined
+  await wait(2)
+  expect(guestPosts().at(-1)).toContain('RESOLVED minecraft (103) is no longer considered hung')
 })
 
 deepTest('of two hung VMs, the one that stays hung has its button', async () => {

@@ -266,7 +266,7 @@ export class MessageRules {
     const lasting = [...this.#faults.values()].filter(({ sinceMs }) => sinceMs < endMs - LAG_MS)
     const [, stillOpen = ''] = /Still open:(.*?)(?:Meanwhile:|$)/s.exec(alert.description) ?? []
     const namesWhatRemains = ({ words }: Fault) =>
-      /now (?:stopped|in maintenance)/.test(alert.summary) || words.test(stillOpen)
+      /now (?:stopped|in maintenance)|was stopped, which ended/.test(alert.summary) || words.test(stillOpen)
     for (const { subject, state } of lasting.filter((fault) => isAbout(fault) && !namesWhatRemains(fault)))
       this.#report('resolved too early', subject, `"${alert.summary}" was resolved, but ${subject} ${state}`)
     if (alert.description.includes(SUPERSEDED)) return
