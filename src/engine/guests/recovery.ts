@@ -390,7 +390,7 @@ export class GuestRecovery {
       const guest = model.guests.find((candidate) => candidate.id === id)
       if (guest !== undefined) this.#recordTime(guest, 'hangEndedAt')
       const isStopped = this.#tracks.getState(id).observations.sample?.state === 'stopped'
-      // The VM may run again by the time that this is sent, so its stop is told in the past tense.
+      // The VM may run again before this is sent, so the sentence reports its stop in the past tense.
       const outcome = isStopped ? 'was stopped, which ended its hang' : 'is no longer considered hung'
       this.#setHungAlert(id, false, `${guest === undefined ? `VM ${id}` : formatGuestName(guest)} ${outcome}.`)
     }
