@@ -81,6 +81,12 @@ export class SimulatedNodes implements NodeAccess {
     return { ok: true, sentence: `kernel ${kernel}-pve and a security update are pending on every node` }
   }
 
+  /** Leaves every node without pending updates. */
+  withdrawUpdates(): void {
+    for (const { packageSystem } of this.#nodes) packageSystem.packages = []
+    this.#syncNodes()
+  }
+
   updater(cluster: string): WritableUpdater {
     return {
       cluster,

@@ -87,6 +87,7 @@ export const listNodeGuests = (type: 'qemu' | 'lxc'): RouteHandler => {
       if (
         guest.type !== type ||
         view.node !== node.name ||
+        guest.visibility === 'unlisted' ||
         !hasPrivilege(call.caller, `/vms/${guest.vmid}`, 'VM.Audit')
       ) {
         return []
@@ -124,7 +125,7 @@ export function requireLocalGuest(call: ApiCall, type: 'qemu' | 'lxc'): GuestVie
   const { world, cluster, node, parameters } = call
   const guest = cluster.guests.find((candidate) => candidate.type === type && `${candidate.vmid}` === parameters.vmid)
   const view = guest === undefined ? undefined : buildGuestView(world, node, guest)
-  if (view === undefined || view.node !== node.name) {
+  if (view === undefined || view.node !== node.name || view.guest.visibility === 'unlisted') {
     const folder = type === 'qemu' ? 'qemu-server' : 'lxc'
     const file = `nodes/${node.name}/${folder}/${parameters.vmid}.conf`
     throw new PveHttpError(500, `Configuration file '${file}' does not exist`)

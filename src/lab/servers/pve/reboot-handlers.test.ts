@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { siteWith } from '../../../../test/support/emulators/pve/guest-site.ts'
+import { getGuestSystem } from '../../world/cluster/guest-system.ts'
 
 const TYPES = ['qemu', 'lxc'] as const
 
@@ -70,4 +71,22 @@ test.each([
   const upid = site.call('POST', `${type}/100/status/reboot`)
   site.pass(30)
   expect(site.log(upid)).toEqual([status])
+})
+
+test.each([
+  ['reboot', 'VM quit/powerdown failed'],
+  [
+    'reset',
+    "VM 100 qmp command 'system_reset' failed - unable to connect to VM 100 qmp socket - timeout after 51 retries",
+  ],
+])('the %s of a VM whose QEMU process hangs fails within seconds', (action, error) => {
+  const site = siteWith({})
+  site.act({ kind: 'guest-hang', guest: '100' })
+  const system = getGuestSystem(site.cluster.guests[0])
+  system.haltReason = 'blocked'
+  const upid = site.call('POST', `qemu/100/status/${action}`)
+  site.pass(8)
+  expect(site.log(upid)).toEqual([`TASK ERROR: ${error}`])
+  site.pass(100)
+  expect([site.running(), system.bootCount]).toEqual([[100], 0])
 })

@@ -1,6 +1,6 @@
 import { resumeGuest } from '../../world/cluster/act-on-guest.ts'
 import { configLockFailure, guestLockedMessage } from '../../world/cluster/guest-options.ts'
-import { getGuestSystem, resetGuest } from '../../world/cluster/guest-system.ts'
+import { getGuestSystem, isMonitorBlocked, resetGuest } from '../../world/cluster/guest-system.ts'
 import type { RouteHandler } from './api-call.ts'
 import { hasPrivilege } from './auth.ts'
 import { requireLocalGuest } from './guest-handlers.ts'
@@ -9,6 +9,8 @@ import { rejectRootOptions, startTask } from './power-handlers.ts'
 
 // These handlers follow PVE/API2/Qemu.pm of qemu-server 9.2.6. The emulated API can change only one VM option,
 // `watchdog`.
+
+const MONITOR_TIMEOUT_MS = 5_000
 
 const WATCHDOG_OPTION_PATTERN =
   /^(?:(?:model=)?(?:i6300esb|ib700)|action=(?:reset|shutdown|poweroff|pause|debug|none))$/
@@ -45,6 +47,16 @@ export const resetVm: RouteHandler = (call) => {
     return startTask(call, 'qmreset', `${guest.vmid}`, forMs, finalStatus)
   }
   if (guest.lock !== undefined) return startTask(call, 'qmreset', `${guest.vmid}`, 0, guestLockedMessage(guest))
+  if (isMonitorBlocked(guest)) {
+    const error = `unable to connect to VM ${guest.vmid} qmp socket - timeout after 51 retries`
+    return startTask(
+      call,
+      'qmreset',
+      `${guest.vmid}`,
+      MONITOR_TIMEOUT_MS,
+      `VM ${guest.vmid} qmp command 'system_reset' failed - ${error}`,
+    )
+  }
   resetGuest(call.world, call.cluster, guest)
   return startTask(call, 'qmreset', `${guest.vmid}`, 0)
 }

@@ -1,6 +1,7 @@
 import type { World } from '../types.ts'
 import { configLockFailure, guestLockedMessage } from './guest-options.ts'
 import { haltGuest, shutDownGuest } from './guest-shutdown.ts'
+import { isMonitorBlocked } from './guest-system.ts'
 import { canRunGuests, GUEST_START_MS, requestGuestStart } from './guests.ts'
 import { scheduleStepAt } from './schedule.ts'
 import { isGuestServing } from './serving.ts'
@@ -10,6 +11,8 @@ import type { Cluster, Guest, GuestReboot, Node, Task } from './types.ts'
 // This file follows `vm_reboot` in PVE/QemuServer.pm and PVE/LXC.pm, and `cleanup` in PVE/CLI/qm.pm.
 
 const DEFAULT_TIMEOUT_MS = 60_000
+/** Proxmox VE 9.2 gives up this soon if neither the agent nor the monitor of a VM responds. */
+const BLOCKED_MONITOR_FAILURE = { forMs: 8_000, finalStatus: 'VM quit/powerdown failed' }
 
 /** Reboots a running guest as the API does. A failure is reported only in the returned task. */
 export function requestGuestReboot(
@@ -23,7 +26,8 @@ export function requestGuestReboot(
   // Proxmox reboots a container even if it is locked, such as for a backup.
   if (guest.type === 'qemu' && guest.lock !== undefined)
     return addTask(world, cluster, { ...request, forMs: 0, finalStatus: guestLockedMessage(guest) })
-  const task = addTask(world, cluster, { ...request, forMs: Number.POSITIVE_INFINITY })
+  const failure = isMonitorBlocked(guest) ? BLOCKED_MONITOR_FAILURE : undefined
+  const task = addTask(world, cluster, { ...request, forMs: Number.POSITIVE_INFINITY, ...failure })
   guest.reboot = { task, timeoutAtMs: world.nowMs + timeoutMs }
   if (isGuestServing(cluster, guest)) shutDownGuest(world, cluster, guest)
   stepGuestReboots(world, cluster)

@@ -42,6 +42,11 @@ export function getGuestSystem(guest: Guest): GuestSystem {
   return Object.assign(system, boot, { frozen: undefined, haltReason: undefined, pending: undefined })
 }
 
+/** Reports whether a VM's QEMU process has hung, so that its monitor does not respond. */
+export function isMonitorBlocked(guest: Guest): boolean {
+  return guest.running && getGuestSystem(guest).haltReason === 'blocked'
+}
+
 export function hasWatchdogDriver(guest: Guest): boolean {
   const { module, os } = getGuestSystem(guest)
   return module === 'loads' && os !== 'mswindows' && guest.watchdog?.includes('ib700') === false
