@@ -4,6 +4,7 @@ import type { Lab } from '../../../src/lab/servers/lab.ts'
 import { NodeWallClock } from '../../../src/lab/servers/pve/node-wall-clock.ts'
 import { PveApi } from '../../../src/lab/servers/pve/pve-api.ts'
 import { SimulatedNodes } from '../../../src/lab/servers/simulated-nodes.ts'
+import { scheduleClusterSteps } from '../../../src/lab/world/cluster/schedule.ts'
 import type { Cluster, Strip, Ups } from '../../../src/lab/world/index.ts'
 import { type Action, advanceTo, applyLabAction, createWorld, type World } from '../../../src/lab/world/index.ts'
 import { seededRandom } from '../../e2e/site/seeded-random.ts'
@@ -61,6 +62,7 @@ export class Site {
   /** The last time at which a watchdog has read the journal of each node. */
   readonly journalReadAtMs = new Map<string, number>()
   readonly #watchers: (() => void)[] = []
+  readonly #pendingWork: (() => Promise<void>)[] = []
   readonly #traps = new Map<Moment, () => void>()
 
   constructor(layout: Layout, seed: number) {
@@ -98,9 +100,16 @@ export class Site {
   async pass(ms: number, isOver = () => false): Promise<boolean> {
     const endMs = this.time.nowMs + ms
     const findDue = () => this.watchdogs.find(({ isStartDue }) => isStartDue)
-    const mustStop = () => this.atThisMoment(() => this.faults.length > 0 || findDue() !== undefined || isOver())
-    while ((await this.time.pass(endMs - this.time.nowMs, mustStop)) && findDue()) await findDue()?.start()
+    const hasWork = () => findDue() !== undefined || this.#pendingWork.length > 0
+    const mustStop = () => this.atThisMoment(() => this.faults.length > 0 || hasWork() || isOver())
+    while ((await this.time.pass(endMs - this.time.nowMs, mustStop)) && hasWork())
+      await (findDue()?.start() ?? this.#pendingWork.shift()?.())
     return isOver()
+  }
+
+  /** Runs work that takes real time, while virtual time stands still. */
+  standStill(work: () => Promise<void>): void {
+    this.#pendingWork.push(work)
   }
 
   /** Sleeps in virtual time on behalf of a person, so killing the watchdog does not cancel it. */
@@ -124,6 +133,14 @@ export class Site {
     if (result.ok) this.note(`WORLD ${result.sentence}`)
     this.#changed()
     return result.ok
+  }
+
+  /** Changes the world in a way for which the lab has no action. */
+  change(sentence: string, work: () => void): void {
+    this.atThisMoment(work)
+    scheduleClusterSteps(this.world)
+    this.note(`WORLD ${sentence}`)
+    this.#changed()
   }
 
   /** Sends a request once the watchdog is running. Returns undefined if it is killed before it responds. */

@@ -1,5 +1,5 @@
 import { lookUpDriver, REGISTRIES } from '../../../../src/app/registry.ts'
-import { isRinging } from '../../../../src/core/alerts/delivery/compose.ts'
+import { isCriticalOrWorse } from '../../../../src/core/alert-catalog/severity.ts'
 import { plainText } from '../../../../src/drivers/channels/format.ts'
 import type { PressReader } from '../../../../src/ports/buttons.ts'
 import type { SendRequest } from '../../../../src/ports/notifier.ts'
@@ -15,17 +15,22 @@ export class Phone {
   readonly #site: Site
   readonly #presses: { id: string; key: string; atMs: number }[] = []
 
-  constructor(site: Site, type: 'ntfy' | 'telegram') {
+  /** With `hasAudience`, the messages also go on to the audience that already listens on this channel. */
+  constructor(site: Site, type: 'ntfy' | 'telegram', { hasAudience = false } = {}) {
     this.#site = site
-    site.watchdog.replace(lookUpDriver(REGISTRIES.channels, type), 'create', async (name) => ({
-      ...{ name, type, edits: type === 'telegram' || 'end' },
-      presses: this.#createReader(type === 'telegram' ? '42' : undefined),
-      send: async (request) => {
-        this.requests.push(request)
-        return { ok: true, ref: (request.isSilentEdit && request.edit) || String(this.requests.length) }
-      },
-      close: async () => {},
-    }))
+    const create = site.watchdog.replace(lookUpDriver(REGISTRIES.channels, type), 'create', async (name, ...rest) => {
+      const audience = hasAudience ? await create(name, ...rest) : undefined
+      return {
+        ...{ name, type, edits: type === 'telegram' || 'end' },
+        presses: this.#createReader(type === 'telegram' ? '42' : undefined),
+        send: async (request, signal) => {
+          this.requests.push(request)
+          const ref = (request.isSilentEdit && request.edit) || String(this.requests.length)
+          return audience?.send(request, signal) ?? { ok: true, ref }
+        },
+        close: async () => {},
+      }
+    })
   }
 
   get posts() {
@@ -38,7 +43,9 @@ export class Phone {
   }
 
   get rings() {
-    return this.posts.filter(isRinging)
+    return this.posts.filter(
+      ({ severity, status, isSilent }) => isCriticalOrWorse(severity) && status !== 'resolved' && !isSilent,
+    )
   }
 
   get buttons() {
@@ -60,6 +67,7 @@ export class Phone {
     let seen = 0
     const answer = async (text: string) => {
       this.answers.push(text)
+      this.#site.note(`PHONE answer: ${text}`)
       return { ok: true } as const
     }
     return {

@@ -1,51 +1,77 @@
 import { LAB_API_TOKEN } from '../../../../src/lab/servers/pve/options.ts'
+import { isMonitorBlocked } from '../../../../src/lab/world/cluster/guest-system.ts'
 import { isGuestServing } from '../../../../src/lab/world/cluster/serving.ts'
+import type { Guest } from '../../../../src/lab/world/index.ts'
 import type { Audience } from '../../problems/audience.ts'
 import type { Site } from '../site.ts'
-import { APPLICATION_ALERTS, hasDeadApplication } from './applications.ts'
+import {
+  APPLICATION_ALERTS,
+  hasDeadApplication,
+  hasRingingApplication,
+  listRingingApplications,
+} from './applications.ts'
+import type { Chronicle } from './chronicle.ts'
 import type { Report } from './findings.ts'
+import { LAG_MS } from './statement-rules.ts'
 import type { SiteSpec } from './traits.ts'
+import { word } from './wording.ts'
 
 /** Rule 10. */
 export class ApplicationRules {
   readonly #site: Site
   readonly #spec: SiteSpec
+  readonly #chronicle: Chronicle
   readonly #report: Report
   readonly #audience: Audience
-  /** Whether the site's application has died or has been removed in this night. */
-  #hasFailed = false
+  /** The guests whose application has died or has been removed in this night. */
+  readonly #failed = new Set<Guest>()
   #readCount = 0
 
-  constructor(site: Site, spec: SiteSpec, report: Report, audience: Audience) {
+  constructor(site: Site, spec: SiteSpec, chronicle: Chronicle, report: Report, audience: Audience) {
     this.#site = site
     this.#spec = spec
+    this.#chronicle = chronicle
     this.#report = report
     this.#audience = audience
   }
 
   inspect(): void {
-    const guest = this.#site.cluster.guests.find(({ name }) => name === this.#spec.application?.guest)
-    if (guest === undefined) return
-    const { name, reboot, applications } = guest
-    if (reboot?.hasKilled && reboot.task.user === LAB_API_TOKEN.id)
-      this.#report('killed for an application', name, `${name} was killed when its reboot timed out`)
-    this.#hasFailed ||= applications.length === 0 || hasDeadApplication(guest)
+    const { guests } = this.#site.cluster
+    for (const guest of guests.filter((each) => this.#isJudged(each))) {
+      const { name, reboot, applications } = guest
+      if (reboot?.hasKilled && reboot.task.user === LAB_API_TOKEN.id)
+        this.#report('killed for an application', name, `${name} was killed when its reboot timed out`)
+      if (applications.length === 0 || hasDeadApplication(guest) || this.#hasHungEarly(guest)) this.#failed.add(guest)
+    }
     const { arrivals } = this.#audience
     for (const { labels, summary } of arrivals.slice(this.#readCount).flatMap(({ message }) => message.alerts)) {
-      if (!this.#hasFailed && APPLICATION_ALERTS.test(labels.alertname ?? ''))
-        this.#report('application blamed', name, `"${summary}", although no application had failed by itself`)
+      if (!APPLICATION_ALERTS.test(labels.alertname ?? '')) continue
+      const judged = guests.filter((guest) => this.#isJudged(guest))
+      const { named = judged } = Object.groupBy(judged, ({ name }) => (word(name).test(summary) ? 'named' : 'other'))
+      if (named[0] !== undefined && !named.some((guest) => this.#failed.has(guest)))
+        this.#report('application blamed', named[0].name, `"${summary}", although no application had failed by itself`)
     }
     this.#readCount = arrivals.length
+  }
+
+  /** The manual relies on the application of a VM that hangs before its agent has been asked. */
+  #hasHungEarly(guest: Guest): boolean {
+    const { condition, fromMs = 0 } = this.#chronicle.guests.phaseOf(guest) ?? {}
+    return condition === 'hung' && !isMonitorBlocked(guest) && fromMs - guest.sinceMs < LAG_MS
+  }
+
+  #isJudged(guest: Guest): boolean {
+    return guest.name === this.#spec.application?.guest || hasRingingApplication(this.#spec, guest)
   }
 
   change(change: string): void {
     const { world, cluster } = this.#site
     const [, vmid, action] = /\/(\d+)\/status\/(\w+)/.exec(change) ?? []
     const guest = cluster.guests.find((each) => `${each.vmid}` === vmid)
-    if (guest === undefined) return
+    if (guest === undefined || this.#chronicle.guests.isPressed(guest)) return
     const { name } = guest
-    const { application } = this.#spec
-    if (action === 'reboot' && !(application?.guest === name && application.restart))
+    const mayRestart = listRingingApplications(this.#spec).some((each) => each.guest === name && each.restart)
+    if (action === 'reboot' && !mayRestart)
       this.#report('rebooted without consent', name, `${name} was rebooted, although its owner had not allowed that`)
     if (action === 'reboot' && !hasDeadApplication(guest))
       this.#report('rebooted while working', name, `${name} was rebooted, although it had no dead application`)

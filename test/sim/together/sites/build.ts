@@ -4,6 +4,7 @@ import type { Device, Home, Layout } from '../layout.ts'
 import { installApplication } from './applications.ts'
 import { configurationOf, type Inventory } from './configuration.ts'
 import { furnishHomelab } from './homelabs.ts'
+import { furnishMiniPc } from './mini-pc.ts'
 import { listServicesOnCluster, nodesOf, type Service, type SiteSpec, traitsOf } from './traits.ts'
 
 /** The guest that provides each service if it runs on the cluster. A service has the same address outside it. */
@@ -222,7 +223,7 @@ function inventoryOf(spec: SiteSpec, world: WorldSpec): Inventory {
       power: wiring.filter(({ node }) => node === name).map(({ power }) => power),
     })),
     circuits: listCircuits(spec),
-    applicationVmid: world.clusters?.[0]?.guests?.find(({ applications }) => applications !== undefined)?.vmid,
+    guests: world.clusters?.[0]?.guests ?? [],
     powerDevices: distinct(wiring.map(({ entry }) => entry)),
   }
 }
@@ -231,7 +232,11 @@ export function buildLayout(spec: SiteSpec): Layout {
   const { watchdog, version } = traitsOf(spec)
   const machine = { address: OWN_MACHINE, hasOwnBattery: watchdog === 'laptop', bootMs: 60_000 }
   const guest = { address: PROVIDERS.watchdog.address, vmid: PROVIDERS.watchdog.vmid, bootMs: 10_000 }
-  const world = installApplication(furnishHomelab(worldOf(spec), spec, guestsOf(spec).filter(isProvider)), spec)
+  const providers = guestsOf(spec).filter(isProvider)
+  const world =
+    spec.subject === undefined
+      ? installApplication(furnishHomelab(worldOf(spec), spec, providers), spec)
+      : furnishMiniPc(worldOf(spec), spec, providers, NAS)
   const surroundings = {
     world,
     gateway: PROVIDERS.router.address,

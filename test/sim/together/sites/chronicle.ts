@@ -8,7 +8,9 @@ import {
   readUps,
 } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
+import { runsOnlyForBackup } from './backups.ts'
 import { NAS } from './build.ts'
+import { GuestLog } from './guest-log.ts'
 
 /** The default boot grace, less a round at each end. */
 const LONGEST_MEASURED_BOOT_MS = 540_000
@@ -86,8 +88,9 @@ export class Chronicle {
   isResumeDue = false
   /** Whether `status` said in the evening that the site may stay off after a power failure. */
   isPredictedToStayOff = false
-  /** The guests about whose application the owner has acknowledged an alert. */
+  /** The guests about which the owner has acknowledged an alert, until they work again. */
   readonly acknowledged = new Set<string>()
+  readonly guests: GuestLog
   pausedUntilMs = 0
   wasDamagedInPowerFailure = false
   mainsChangedAtMs = 0
@@ -110,6 +113,7 @@ export class Chronicle {
 
   constructor(site: Site) {
     this.#site = site
+    this.guests = new GuestLog(site, this)
   }
 
   /** Whether the mains are off, or have come back so recently that the plan may still be starting the site. */
@@ -141,7 +145,7 @@ export class Chronicle {
   /** Reports whether a guest has been started since it went down, but has not got through its boot. */
   isStuck(guest: Guest): boolean {
     const { atMs = Number.POSITIVE_INFINITY } = this.absenceOf(guest) ?? {}
-    return guest.running && guest.sinceMs > atMs
+    return guest.running && guest.sinceMs > atMs && !runsOnlyForBackup(guest)
   }
 
   noteStop(guest: Guest, isThroughProxmox: boolean): void {
@@ -228,6 +232,7 @@ export class Chronicle {
       else if (node.host.state !== before?.state) this.#noteAbsence(node, before?.state, by)
     }
     for (const guest of cluster.guests) this.#followGuest(guest)
+    this.guests.update()
     for (const node of cluster.nodes) {
       const guests = cluster.guests.filter((guest) => guest.node === node.name && !this.#absences.has(guest))
       const { state, sinceMs } = node.host
@@ -259,7 +264,8 @@ export class Chronicle {
     if ((isBack || isDueAtBoot) && !isHeldByHa) this.stoppedGuests.delete(guest)
     if (isServing) return
     const absence = this.absenceOf(guest)
-    if (absence?.by === 'watchdog' && this.isStuck(guest)) this.#absences.set(guest, { ...absence, by: 'fault' })
+    const wasStarted = absence?.by === 'watchdog' || (absence?.by === 'owner' && !this.stoppedGuests.has(guest))
+    if (wasStarted && this.isStuck(guest)) this.#absences.set(guest, { ...absence, by: 'fault' })
     if (absence !== undefined) {
       this.#noteLaterNodeStop(guest, absence, this.absenceOf(node))
       return this.#noteKeptOff(guest, absence)

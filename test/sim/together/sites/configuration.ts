@@ -1,11 +1,19 @@
+import { existsSync } from 'node:fs'
 import { ConfigurationDraft } from '../../../../src/app/setup/draft.ts'
 import { OCCASIONS, proposeSettings } from '../../../../src/app/setup/proposals.ts'
 import { buildHostEntry } from '../../../../src/cli/setup/cluster-nodes.ts'
 import { LAB_API_TOKEN } from '../../../../src/lab/servers/pve/options.ts'
 import { type Home, macOf } from '../layout.ts'
-import { APPLICATION } from './applications.ts'
+import { APPLICATION, listRingingApplications } from './applications.ts'
 import { quietHoursOf } from './quiet-hours.ts'
 import { GATE_TIMEOUT_MINUTES, listStoragesOnMains, type SiteSpec } from './traits.ts'
+
+/** `compare` also plays releases from before the buttons. */
+const HAS_BUTTONS = existsSync(new URL('../../../../src/ports/buttons.ts', import.meta.url))
+const PHONE_CHANNEL = {
+  ...{ name: 'ntfy', type: 'ntfy', topic: 'lab', token: { env: 'TOKEN' } },
+  ...(HAS_BUTTONS && { answerTopic: 'answers', buttons: 'repair' }),
+}
 
 /** The addresses and cables of a site, as its owner believes them to be. */
 export type Inventory = {
@@ -16,7 +24,7 @@ export type Inventory = {
   readonly nodes: readonly { readonly name: string; readonly address: string; readonly power: readonly object[] }[]
   readonly circuits: readonly { readonly ups: string; readonly nodes: readonly string[] }[]
   readonly powerDevices: readonly object[]
-  readonly applicationVmid: number | undefined
+  readonly guests: readonly { readonly name: string; readonly vmid: number }[]
 }
 
 /** Returns what `setup` writes if its proposals are accepted. */
@@ -34,11 +42,12 @@ export function configurationOf(spec: SiteSpec, inventory: Inventory, home: Home
   if (spec.runsIn === 'missing') draft.remove(['runsIn'])
   if (spec.ring === 'critical') draft.remove(['alerts', 'ring'])
   if (spec.quietMinutes !== undefined) draft.set(['alerts', 'quietHours'], quietHoursOf(spec.quietMinutes))
-  const restart = spec.application?.restart
-  if (restart !== undefined) {
-    const checks = [{ port: APPLICATION.port }]
-    draft.set(['applications', 'guests'], [{ vmid: inventory.applicationVmid, restart, checks }])
+  for (const { guest, restart } of listRingingApplications(spec)) {
+    const vmid = inventory.guests.find(({ name }) => name === guest)?.vmid
+    draft.append(['applications', 'guests'], { vmid, restart, checks: [{ port: APPLICATION.port }] })
   }
+  if (spec.subject !== undefined) draft.append(['channels'], PHONE_CHANNEL)
+  if (spec.subject === 'bare-vm' && spec.restarts) draft.set(['guests', 'recover'], true)
   return draft.get([]) as object
 }
 

@@ -11,6 +11,7 @@ import { MINUTE_MS, type Site } from '../site.ts'
 import { NAS } from './build.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Episode } from './episodes.ts'
+import { GuestFaults } from './guest-faults.ts'
 import type { SiteSpec } from './traits.ts'
 
 export const DEAD_BOARD_BOOTS = 99
@@ -24,15 +25,18 @@ export class Faults {
   readonly #site: Site
   readonly #spec: SiteSpec
   readonly #chronicle: Chronicle
+  readonly #guests: GuestFaults
 
   constructor(site: Site, spec: SiteSpec, chronicle: Chronicle) {
     this.#site = site
     this.#spec = spec
     this.#chronicle = chronicle
+    this.#guests = new GuestFaults(site, chronicle)
   }
 
   /** Resolves when the episode is over, to whether it had an effect. Returns undefined if the episode is no fault. */
-  play([, kind, subject = '', minutes = 0]: Episode): Promise<boolean> | boolean | undefined {
+  play(episode: Episode): Promise<boolean> | boolean | undefined {
+    const [, kind, subject = '', minutes = 0] = episode
     const site = this.#site
     const { network, world } = site
     const host = subject
@@ -74,6 +78,8 @@ export class Faults {
         return this.#spoilComeback({ kind: 'application-die', guest: subject, survivesRestart: true })
       case 'application dies':
         return this.#act({ kind: 'application-die', guest: subject, how: 502 })
+      case 'nas dies':
+        return this.#act({ kind: 'hang', host: NAS.name })
       case 'nas reboots':
         return this.#act({ kind: 'reboot', host: NAS.name })
       case 'nas is slow':
@@ -125,7 +131,7 @@ export class Faults {
       case 'etcd fails':
         return this.#disturb(forMs, (isOn) => (site.etcd.isDown = isOn))
       default:
-        return undefined
+        return this.#guests.play(episode)
     }
   }
 
@@ -233,6 +239,7 @@ export class Faults {
     await site.sleep(forMs)
     if (chronicle.absenceOf(guest) !== absence) return true
     chronicle.repairs.push('the owner restarted a guest that had failed')
+    chronicle.guests.expectOwnersStart(guest)
     for (const kind of ['guest-stop', 'guest-start'] as const)
       chronicle.as('owner', () => site.act({ kind, guest: action.guest }))
     return true

@@ -39,6 +39,28 @@ export const RULES = {
   'internal error': 0,
 } as const
 
+/** What the judge can find about a guest, by the number of the promise that it breaks. Promise 1 is a part of rule 9. */
+export const PROMISES = {
+  'rang while working': 2,
+  'rang for a stop': 3,
+  'rang for a start': 3,
+  'rang at the console': 3,
+  'held by a closed console': 3,
+  'rang for a repair': 4,
+  'third failure not rung': 4,
+  'rang again': 5,
+  'further failure not told': 5,
+  'no all-clear': 6,
+  'called well': 6,
+  'called removed': 6,
+  'last word outdated': 6,
+  'named while muted': 6,
+  'guests disagrees': 7,
+  'problem disagrees': 7,
+  'summary disagrees': 7,
+  'history disagrees': 7,
+} as const
+
 /** What was also so in the world when a rule was broken. Exceptions and known failures are recognised by these. */
 export type Circumstance =
   | 'database damaged in a power failure'
@@ -104,7 +126,7 @@ export type Circumstance =
   | 'own node failed'
 
 export type Finding = {
-  readonly kind: keyof typeof RULES
+  readonly kind: keyof typeof RULES | keyof typeof PROMISES
   /** The node, guest, disk or setting that it is about. */
   readonly subject: string
   readonly sentence: string
@@ -116,12 +138,16 @@ export type Finding = {
   readonly ups: string | undefined
 }
 
-export type Report = (kind: Finding['kind'], subject: string, sentence: string) => void
+export type Report = (kind: Finding['kind'], subject: string, sentence: string, atMs?: number) => void
 
 export function is(finding: Finding, kind: Finding['kind'], ...circumstances: Circumstance[]): boolean {
   return finding.kind === kind && circumstances.every((each) => finding.circumstances.includes(each))
 }
 
+export function nameRule(kind: Finding['kind']): string {
+  return kind in RULES ? `Rule ${RULES[kind]}` : `Promise ${PROMISES[kind]}`
+}
+
 export function describeFinding({ kind, sentence, circumstances }: Finding): string {
-  return `Rule ${RULES[kind]}, ${kind}: ${sentence}${circumstances.length === 0 ? '' : ` [${circumstances.join(', ')}]`}`
+  return `${nameRule(kind)}, ${kind}: ${sentence}${circumstances.length === 0 ? '' : ` [${circumstances.join(', ')}]`}`
 }

@@ -1,11 +1,24 @@
 import { requestGuestStop, shutDownGuest } from '../../../../src/lab/world/cluster/guest-shutdown.ts'
-import { canRunGuests, GUEST_START_MS, isHaManaged } from '../../../../src/lab/world/cluster/guests.ts'
+import { getGuestSystem, isMonitorBlocked } from '../../../../src/lab/world/cluster/guest-system.ts'
+import {
+  canRunGuests,
+  GUEST_START_MS,
+  isHaManaged,
+  requestGuestStart,
+} from '../../../../src/lab/world/cluster/guests.ts'
 import { scheduleClusterSteps } from '../../../../src/lab/world/cluster/schedule.ts'
+import { addTask, finishTask } from '../../../../src/lab/world/cluster/tasks.ts'
+import type { GuestSystem } from '../../../../src/lab/world/cluster/types.ts'
 import { type Action, type ClusterNode, findGuest, type Guest } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
+import { backUp, bootInBackup, runsOnlyForBackup } from './backups.ts'
 import { isProvider, LARGE_GUEST_MIB } from './build.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Episode } from './episodes.ts'
+
+/** Proxmox VE 9.2 needs this long to stop a VM whose QEMU process hangs. */
+const KILL_MS = 72_000
+const PATIENCE_MS = 30 * MINUTE_MS
 
 /** Does what the owner does to guests and to their start at boot. */
 export class GuestOwner {
@@ -31,6 +44,28 @@ export class GuestOwner {
         return guest !== undefined && site.atThisMoment(() => this.#restoreCopy(guest))
       case 'guest paused':
         return guest !== undefined && !this.#chronicle.absenceOf(guest) && this.#keepOff(guest, 'guest-pause')
+      case 'guest stopped':
+        return guest !== undefined && site.atThisMoment(() => this.#stopByAnyMeans(guest))
+      case 'guest started':
+        return guest !== undefined && this.#start(guest)
+      case 'start sticks':
+      case 'start crashes':
+        return guest !== undefined && this.#startBadly(guest, forMs, kind === 'start crashes')
+      case 'guest rebooted':
+        return guest !== undefined && site.atThisMoment(() => this.#reboot(guest))
+      case 'console opened':
+        return guest !== undefined && this.#openConsole(guest, forMs) && site.sleep(forMs).then(() => true)
+      case 'console left open':
+      case 'console forgotten':
+        return guest !== undefined && this.#openConsole(guest, Number.POSITIVE_INFINITY, forMs)
+      case 'guest backup':
+        return guest !== undefined && backUp(site, [guest], forMs)
+      case 'backup job':
+        return backUp(
+          site,
+          site.cluster.guests.filter((each) => each !== guest),
+          forMs,
+        )
       case 'application upgrade':
       case 'application maintenance':
         return this.#upgradeApplication(subject, kind === 'application upgrade' ? 'refuse' : 503, forMs)
@@ -63,7 +98,7 @@ export class GuestOwner {
     const { world, cluster } = this.#site
     if (this.#chronicle.absenceOf(guest) || guest.stopsAtMs !== undefined) return false
     const isQuorate = cluster.nodes.some((node) => node.name === guest.node && node.quorate)
-    if (isThroughProxmox && (guest.lock !== undefined || !isQuorate)) return false
+    if (isThroughProxmox && (guest.lock !== undefined || guest.reboot !== undefined || !isQuorate)) return false
 
     this.#chronicle.noteStop(guest, isThroughProxmox)
     if (isThroughProxmox) requestGuestStop(world, cluster, guest, { action: 'shutdown', forMs: guest.shutdownMs })
@@ -71,6 +106,93 @@ export class GuestOwner {
     scheduleClusterSteps(world)
     await this.#site.sleep(guest.shutdownMs)
     return true
+  }
+
+  /** A guest that does not work ignores a shutdown. */
+  async #stopByAnyMeans(guest: Guest): Promise<boolean> {
+    const { world, cluster } = this.#site
+    if (!this.#chronicle.absenceOf(guest)) return this.#stop(guest, true)
+    if (!guest.running || guest.lock !== undefined || guest.reboot !== undefined) return false
+    const forMs = isMonitorBlocked(guest) ? KILL_MS : 0
+    this.#chronicle.noteStop(guest, true)
+    this.#change(`${guest.id} is being stopped`, () =>
+      requestGuestStop(world, cluster, guest, { action: 'stop', forMs }),
+    )
+    await this.#site.sleep(forMs)
+    return true
+  }
+
+  /** The owner waits for a stop that is under way, and for a lock. Resolves once the guest runs, or cannot be started. */
+  async #start(guest: Guest): Promise<boolean> {
+    const site = this.#site
+    const { world, cluster } = site
+    const isLockedOut = () => guest.lock !== undefined && !guest.running
+    await this.#watchFor(() => guest.stopsAtMs === undefined && !isLockedOut(), PATIENCE_MS)
+    const node = cluster.nodes.find(({ name }) => name === guest.node)
+    const isStopped = runsOnlyForBackup(guest) || (!guest.running && guest.startsAtMs === undefined)
+    if (!canRunGuests(node) || !isStopped || isLockedOut()) return false
+    this.#chronicle.stoppedGuests.delete(guest)
+    this.#chronicle.guests.expectOwnersStart(guest)
+    this.#change(`${guest.id} is starting`, () =>
+      guest.running ? bootInBackup(site, guest) : requestGuestStart(world, cluster, node, guest, 'root@pam'),
+    )
+    await site.sleep(GUEST_START_MS)
+    return site.atThisMoment(() => guest.running)
+  }
+
+  /** The guest shows no sign of life for `forMs`. Then it crashes, or its owner gets it through its boot. */
+  async #startBadly(guest: Guest, forMs: number, doesCrash: boolean): Promise<boolean> {
+    const site = this.#site
+    let stall: GuestSystem['frozen']
+    const hasBooted = () => guest.running && !runsOnlyForBackup(guest)
+    let isArmed = !hasBooted()
+    site.onChange(() => {
+      if (!isArmed || !hasBooted()) return
+      isArmed = false
+      stall = { sinceMs: guest.sinceMs }
+      getGuestSystem(guest).frozen = stall
+    })
+    const isStarted = await this.#start(guest)
+    isArmed = false
+    if (!isStarted) return false
+    await site.sleep(forMs)
+    if (!site.atThisMoment(() => guest.running && getGuestSystem(guest).frozen === stall)) return true
+    if (doesCrash) return this.#chronicle.as('fault', () => site.act({ kind: 'guest-stop', guest: guest.name }))
+    this.#chronicle.repairs.push('the owner helped a guest through its boot')
+    const boot = { frozen: undefined, bootedMs: site.time.nowMs }
+    this.#change(`${guest.id} goes on booting`, () => Object.assign(getGuestSystem(guest), boot))
+    return true
+  }
+
+  /** The reboot of a VM that does not work fails. */
+  async #reboot(guest: Guest): Promise<boolean> {
+    const { guests } = this.#chronicle
+    if (!guest.running || guest.reboot !== undefined) return false
+    guests.expectOwnersStart(guest)
+    const isAsked = this.#act({ kind: 'guest-reboot', guest: guest.name })
+    await this.#watchFor(() => guest.reboot === undefined && guest.startsAtMs === undefined, 2 * MINUTE_MS)
+    guests.cancelOwnersStart(guest)
+    return isAsked
+  }
+
+  /** A console is a task, which also ends when its guest stops. */
+  #openConsole(guest: Guest, forMs: number, agoMs = 0): boolean {
+    const site = this.#site
+    const { world, cluster } = site
+    if (!site.atThisMoment(() => guest.running)) return false
+    const { node, vmid, sinceMs } = guest
+    this.#change(`the console of ${guest.id} is open`, () => {
+      const task = addTask(world, cluster, { node, type: 'vncproxy', id: `${vmid}`, forMs })
+      Object.assign(task, { startMs: task.startMs - agoMs, uptimeMs: (task.uptimeMs ?? 0) - agoMs })
+      site.onChange(() => {
+        if (task.endMs === undefined && guest.sinceMs !== sinceMs) finishTask(world, cluster, task, 'OK')
+      })
+    })
+    return true
+  }
+
+  #change(sentence: string, work: () => void): void {
+    this.#chronicle.as('owner', () => this.#site.change(sentence, work))
   }
 
   /**

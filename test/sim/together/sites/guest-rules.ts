@@ -49,6 +49,7 @@ export function isStartedBy(change: string, { vmid, node, onboot }: Guest): bool
 }
 
 function findOwnersStop({ cluster, chronicle }: Scene, guest: Guest): string | undefined {
+  if (chronicle.guests.isPressed(guest)) return undefined
   const stop = chronicle.stoppedGuests.get(guest)
   // HA itself starts a guest that was shut down from inside or with its node.
   if (!stop?.isThroughProxmox && cluster.ha.services.some((service) => service.guest === guest.id)) return undefined

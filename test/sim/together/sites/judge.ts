@@ -11,6 +11,9 @@ import { LastMessageRules } from './last-message-rules.ts'
 import { MessageRules } from './message-rules.ts'
 import { PowerRules } from './power-rules.ts'
 import { PredictionRules } from './prediction-rules.ts'
+import { listBreaches } from './promises/breaches.ts'
+import type { GuestRecord } from './promises/record.ts'
+import { GuestRecorder } from './promises/recorder.ts'
 import { isQuietTime } from './quiet-hours.ts'
 import { RingRules } from './ring-rules.ts'
 import type { SiteSpec } from './traits.ts'
@@ -25,6 +28,7 @@ type Leftover = { readonly subject: string; readonly state: string; readonly wor
  */
 export class WorldJudge implements Observer {
   readonly findings: Finding[] = []
+  readonly requests: { readonly atMs: number; readonly request: string }[] = []
   /** The last time at which the watchdog changed something or a machine changed its state. */
   activeAtMs = 0
   readonly #site: Site
@@ -37,6 +41,7 @@ export class WorldJudge implements Observer {
   readonly #rings: RingRules
   readonly #applications: ApplicationRules
   readonly #lastMessages: LastMessageRules
+  readonly #recorder: GuestRecorder
 
   constructor(site: Site, spec: SiteSpec, chronicle: Chronicle, audience: Audience) {
     const upsd = serviceAddress(spec, 'upsd')
@@ -47,9 +52,10 @@ export class WorldJudge implements Observer {
     this.#power = new PowerRules(site, spec, chronicle, this.report, upsd)
     this.#messages = new MessageRules(site, spec, chronicle, this.report, audience)
     this.#predictions = new PredictionRules(site, spec, chronicle, this.report, audience)
-    this.#applications = new ApplicationRules(site, spec, this.report, audience)
+    this.#applications = new ApplicationRules(site, spec, chronicle, this.report, audience)
     this.#lastMessages = new LastMessageRules(site, spec, chronicle, this.report, audience)
     this.#rings = new RingRules(site, spec, chronicle, this.report, audience)
+    this.#recorder = new GuestRecorder(site, spec, chronicle, audience)
   }
 
   /** Whether the watchdog still has time to recover a host, to post a fault or to ring. */
@@ -64,6 +70,10 @@ export class WorldJudge implements Observer {
     )
   }
 
+  get isReadingFaces(): boolean {
+    return this.#recorder.isReading
+  }
+
   get isStorageUp(): boolean {
     return this.#power.isStorageUp
   }
@@ -73,14 +83,14 @@ export class WorldJudge implements Observer {
   }
 
   /** Records the first finding of a kind about a subject. */
-  readonly report: Report = (kind, subject, sentence) => {
+  readonly report: Report = (kind, subject, sentence, atMs = this.#site.time.nowMs) => {
     if (this.findings.some((each) => each.kind === kind && each.subject === subject)) return
     this.#site.note(`FINDING ${kind}: ${sentence}`)
     const circumstances = listCircumstances(this.#site, this.#spec, this.#chronicle, subject)
-    const { world, watchdog, time } = this.#site
+    const { world, watchdog } = this.#site
     const strip = world.hosts.find(({ name }) => name === subject)?.supplies[0]?.strip
     const ups = world.upses.find(({ strips }) => strips.some((each) => each === strip))?.name
-    this.findings.push({ kind, subject, sentence, circumstances, ups, ownNode: watchdog.guest?.node, atMs: time.nowMs })
+    this.findings.push({ kind, subject, sentence, circumstances, ups, ownNode: watchdog.guest?.node, atMs })
   }
 
   inspect(): void {
@@ -99,11 +109,14 @@ export class WorldJudge implements Observer {
     this.#rings.inspect()
     this.#lastMessages.inspect()
     this.#applications.inspect()
+    this.#recorder.inspect()
     this.activeAtMs = Math.max(this.activeAtMs, ...this.#site.world.hosts.map(({ sinceMs }) => sinceMs))
   }
 
   change(change: string): void {
     const { cluster, time } = this.#site
+    this.requests.push({ atMs: time.nowMs, request: change })
+    this.#chronicle.guests.change(change)
     checkGuestStarts(change, { cluster, chronicle: this.#chronicle, nowMs: time.nowMs }, this.report)
     this.#cuts.change(change)
     this.#messages.change(change)
@@ -149,6 +162,17 @@ export class WorldJudge implements Observer {
         add('noout', 'is still set', /noout/)
     }
     return untold ? all.filter(({ words, sinceMs }) => !this.#messages.wasPosted(words, sinceMs + MINUTE_MS)) : all
+  }
+
+  readFaces(): void {
+    this.#recorder.readFaces()
+  }
+
+  /** Checks promises 2 to 7, which can be judged only in hindsight. Returns the record that they were judged by. */
+  checkPromises(): GuestRecord {
+    const record = this.#recorder.getRecord()
+    for (const { kind, subject, sentence, atMs } of listBreaches(record)) this.report(kind, subject, sentence, atMs)
+    return record
   }
 
   /** The second half of rule 4. */

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { deepTest, sample } from '../../../support/sampling.ts'
 import { countWords, isRing, MAX_RING_WORDS } from './arrivals.ts'
 import { describeNewFinding } from './check.ts'
-import { RULES } from './findings.ts'
+import { PROMISES, RULES } from './findings.ts'
 import { FIXED_STORIES } from './fixed-stories.ts'
 import { KNOWN_FAILURES } from './known-failures.ts'
 import { playStory } from './night.ts'
@@ -33,7 +33,7 @@ const LONG_RINGS: Readonly<Record<string, number>> = {
 const STORIES = sample(Object.entries(FIXED_STORIES), ([, { broke }]) => !LESSER_FINDINGS.includes(broke))
 
 test('every fixed story names the rule that it broke', () => {
-  expect(Object.values(FIXED_STORIES).filter(({ broke }) => !(broke in RULES))).toEqual([])
+  expect(Object.values(FIXED_STORIES).filter(({ broke }) => !(broke in RULES || broke in PROMISES))).toEqual([])
 })
 
 /** A late post can combine several messages, and is measured by its first. */

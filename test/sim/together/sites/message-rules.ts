@@ -1,13 +1,16 @@
 import type { MessageAlert } from '../../../../src/core/alerts/message.ts'
 import { findAlertDefinition } from '../../../../src/core/alerts/own/catalog.ts'
+import { getGuestSystem } from '../../../../src/lab/world/cluster/guest-system.ts'
 import type { Disk } from '../../../../src/lab/world/cluster/types.ts'
 import type { Cluster, ClusterNode, Guest, Host } from '../../../../src/lab/world/index.ts'
 import type { Arrival, Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
-import { APPLICATION_ALERTS, hasDeadApplication, mayBeStarting } from './applications.ts'
+import { APPLICATION_ALERTS, hasDeadApplication } from './applications.ts'
+import { isUnresolved } from './arrivals.ts'
 import { isProvider, NAS, serviceAddress } from './build.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Report } from './findings.ts'
+import { APPLICATION_DEADLINE_MS, CONSOLE_DEADLINE_MS, OWNERS_START_MS, SLOW_START_MS } from './guest-deadlines.ts'
 import { isQuietTime } from './quiet-hours.ts'
 import { LAG_MS, StatementRules } from './statement-rules.ts'
 import type { SiteSpec } from './traits.ts'
@@ -36,10 +39,11 @@ type Fault = {
   /** The words that a post needs to report the fault, if naming it is not enough. */
   readonly told?: RegExp
   readonly isVisible: boolean
-  /** Whether the fault may still be a slow start. Its deadline does not run out meanwhile. */
+  /** Whether rule 9 allows a ring about the fault to come later. This deadline does not run out meanwhile. */
   readonly isInGrace?: boolean
 }
-type OpenFault = Fault & { readonly sinceMs: number; waitedMs: number; isPosted: boolean }
+/** `visibleMs` is the time for which a post has been awaited, and `waitedMs` the part of it that no grace has covered. */
+type OpenFault = Fault & { readonly sinceMs: number; visibleMs: number; waitedMs: number; isPosted: boolean }
 
 const textOf = ({ summary, description }: MessageAlert) => `${summary}\n${description}`
 /** The manual says that an HA guest without another node is reported, even after a clean shutdown. */
@@ -53,6 +57,11 @@ const says = (post: Arrival, words: RegExp) => listReports(post).some((text) => 
 /** Reports whether a watchdog runs and has a route out. */
 export function canSend({ network, watchdogs }: Site): boolean {
   return network.isRouting && watchdogs.some(({ isRunning, guest }) => isRunning && !network.hasDeadCard(guest?.node))
+}
+
+/** Reports whether the owner has asked not to hear of a guest, or its own backup explains why it does not work. */
+export function isWaived({ guests, acknowledged }: Chronicle, guest: Guest, nowMs: number): boolean {
+  return nowMs < guests.mutedUntilMs(guest) || acknowledged.has(guest.name) || guests.isInBackup(guest)
 }
 
 /** Rules 5 to 7. */
@@ -102,7 +111,15 @@ export class MessageRules {
 
   #wasReported({ subject, words, told = words, sinceMs }: OpenFault): boolean {
     const counts = (post: Arrival) => this.#countedGuests.get(post)?.some(({ name }) => name === subject) === true
-    return this.#hasPost(sinceMs, (post) => says(post, told) || counts(post)) || this.#isKnownToBeDown(subject)
+    if (this.#hasPost(sinceMs, (post) => says(post, told) || counts(post))) return true
+    return this.#isKnownToBeDown(subject) || this.#isStillReported(subject, words)
+  }
+
+  /** An application can fail again before its all-clear. Promise 5 says what that needs beyond the open post. */
+  #isStillReported(subject: string, words: RegExp): boolean {
+    const isOpen = (post: Arrival) => isUnresolved(post, this.#audience.on(post.channel))
+    const isAbout = ({ message: { title } }: Arrival) => words.test(title) && /application/i.test(title)
+    return subject.startsWith('the application') && this.#hasPost(0, (post) => isAbout(post) && isOpen(post))
   }
 
   inspect(): void {
@@ -113,10 +130,18 @@ export class MessageRules {
     this.#faults.clear()
     if (current.length > 0 || this.#isDegraded()) this.#troubleAtMs = nowMs
     for (const fault of current) {
-      const open = { sinceMs: nowMs, waitedMs: 0, isPosted: false, ...earlier.get(fault.subject), ...fault }
+      const open = {
+        sinceMs: nowMs,
+        visibleMs: 0,
+        waitedMs: 0,
+        isPosted: false,
+        ...earlier.get(fault.subject),
+        ...fault,
+      }
       this.#faults.set(fault.subject, open)
       open.isPosted ||= this.#wasReported(open)
       if (!canSend(this.#site) || !this.#isAwaited(open)) continue
+      open.visibleMs += nowMs - this.#inspectedAtMs
       open.waitedMs += nowMs - this.#inspectedAtMs
       if (open.isInGrace || isQuietTime(this.#spec, nowMs))
         open.waitedMs = Math.min(open.waitedMs, DEADLINE_MS - LAG_MS)
@@ -216,7 +241,12 @@ export class MessageRules {
       for (const guest of cluster.guests) {
         if (guest.node !== name || !isFaulty(chronicle.absenceOf(guest)?.by)) continue
         const state = guest.onboot ? 'is down' : 'was running without "start at boot" and is down'
-        addAbsence(guest.name, state, /Guest(?:Left)?Down|GuestFrozen|GuestHung|GuestStuck/, quorate && isWatched)
+        faults.push({
+          ...{ subject: guest.name, state, words: word(guest.name), told: saysTrouble(guest.name) },
+          alerts: /Guest(?:Left)?Down|GuestFrozen|GuestHung|GuestStuck/,
+          isVisible: quorate && isWatched && !isWaived(chronicle, guest, world.nowMs),
+          isInGrace: this.#mayRingLater(guest, guest.name),
+        })
       }
       if (host.state === 'up' && host.isWebServiceBroken) {
         const words = new RegExp(`${name}.*(?:API|pveproxy|web|services)`, 's')
@@ -238,15 +268,17 @@ export class MessageRules {
         add(`${disk.name} of ${name}`, 'has failed', words, /PveDisk/, quorate && health.disks.includes(disk))
       }
     }
-    for (const guest of cluster.guests.filter(hasDeadApplication))
+    for (const guest of cluster.guests.filter(hasDeadApplication)) {
+      const subject = `the application of ${guest.name}`
       faults.push({
-        subject: `the application of ${guest.name}`,
+        subject,
         state: 'is dead',
         words: word(guest.name),
         alerts: APPLICATION_ALERTS,
-        isVisible: !chronicle.absenceOf(guest),
-        isInGrace: mayBeStarting(guest, world.nowMs),
+        isVisible: !chronicle.absenceOf(guest) && !isWaived(chronicle, guest, world.nowMs),
+        isInGrace: this.#mayRingLater(guest, subject) || this.#mayBeStarting(guest, subject),
       })
+    }
     // Ceph reports errors anyway while the plan has its nodes off.
     const isWhole = cluster.nodes.every((node) => chronicle.absenceOf(node)?.by !== 'watchdog')
     const hasQuorum = cluster.nodes.some(({ quorate }) => quorate)
@@ -255,6 +287,24 @@ export class MessageRules {
     if (!world.mainsOn) add('mains', 'have failed', /power fail|battery/i, /^PowerFailure$|UpsOnBattery/, isUpsInSight)
     if (chronicle.isResumeDue) add('database', 'was damaged', /database/, /DryRunForced/, this.#site.watchdog.isRunning)
     return faults
+  }
+
+  /** A console or the owner's start delays the ring about a guest's fault, and so may delay its post. */
+  #mayRingLater(guest: Guest, subject: string): boolean {
+    const { guests } = this.#chronicle
+    const isAtConsole = guests.hasOpenConsole(guest)
+    const startEndsMs = guests.ownerStartedAtMs(guest) + OWNERS_START_MS[isAtConsole ? 'at the console' : 'usual']
+    return this.#site.time.nowMs < startEndsMs || (isAtConsole && this.#isYoungerThan(CONSOLE_DEADLINE_MS, subject))
+  }
+
+  /** The manual gives an application time after a boot, but boots cannot prolong that beyond the deadline of rule 9. */
+  #mayBeStarting(guest: Guest, subject: string): boolean {
+    const isBooting = guest.running && this.#site.time.nowMs - getGuestSystem(guest).bootedMs < SLOW_START_MS
+    return isBooting && this.#isYoungerThan(APPLICATION_DEADLINE_MS, subject)
+  }
+
+  #isYoungerThan(deadlineMs: number, subject: string): boolean {
+    return (this.#faults.get(subject)?.visibleMs ?? 0) < deadlineMs - LAG_MS
   }
 
   #checkResolved(alert: MessageAlert): void {
@@ -266,7 +316,8 @@ export class MessageRules {
     const lasting = [...this.#faults.values()].filter(({ sinceMs }) => sinceMs < endMs - LAG_MS)
     const [, stillOpen = ''] = /Still open:(.*?)(?:Meanwhile:|$)/s.exec(alert.description) ?? []
     const namesWhatRemains = ({ words }: Fault) =>
-      /now (?:stopped|in maintenance)|was stopped, which ended/.test(alert.summary) || words.test(stillOpen)
+      /now (?:stopped|in maintenance)|was stopped, which ended|is stopped, so its/.test(alert.summary) ||
+      words.test(stillOpen)
     for (const { subject, state } of lasting.filter((fault) => isAbout(fault) && !namesWhatRemains(fault)))
       this.#report('resolved too early', subject, `"${alert.summary}" was resolved, but ${subject} ${state}`)
     if (alert.description.includes(SUPERSEDED)) return

@@ -1,4 +1,5 @@
 import { type Arrival, Audience } from '../../problems/audience.ts'
+import { Phone } from '../guests/phone.ts'
 import { MINUTE_MS, type Refusal, Site } from '../site.ts'
 import { buildLayout } from './build.ts'
 import { Chronicle } from './chronicle.ts'
@@ -14,9 +15,11 @@ import { type Outage, OutageLog } from './outages.ts'
 import { findOutcome, type Outcome } from './outcome.ts'
 import { connectChannels, replaceMachine } from './outside.ts'
 import { Owner } from './owner.ts'
+import type { GuestRecord } from './promises/record.ts'
 import type { Story } from './story.ts'
 import { GATE_TIMEOUT_MINUTES, listStoragesOnMains, type SiteSpec } from './traits.ts'
 import { runUpsmonOnEveryNode, startNut } from './upsmon.ts'
+import { watchGuests } from './watch.ts'
 
 /** By this time the watchdog has read everything once, and its startup grace is over. */
 export const DUSK_MS = 3 * MINUTE_MS
@@ -35,6 +38,7 @@ export type Night = {
   readonly stillDown: readonly string[]
   /** The outages of hosts, guests and applications until the owner gets up. */
   readonly outages: readonly Outage[]
+  readonly guestRecord: GuestRecord
   readonly ownerUpAtMs: number
   /** The posts on the channel that cannot edit, until the owner gets up. */
   readonly posts: readonly Arrival[]
@@ -44,6 +48,8 @@ export type Night = {
   readonly cuts: readonly string[]
   /** The hosts that a watchdog has tried to wake, and the guest of each start that it has requested. */
   readonly starts: readonly string[]
+  /** Every change that a watchdog has sent, such as `wake pve1`. */
+  readonly requests: readonly { readonly atMs: number; readonly request: string }[]
   readonly outcome: Outcome
   readonly refusals: readonly Refusal[]
   readonly hasCutDeadHost: boolean
@@ -73,7 +79,6 @@ export async function playStory(
   const audience = new Audience()
   const chronicle = new Chronicle(site)
   const judge = new WorldJudge(site, spec, chronicle, audience)
-  const owner = new Owner(site, chronicle)
   const outageLog = new OutageLog(site, chronicle)
   try {
     for (const guest of site.cluster.guests) if (!guest.running) chronicle.noteStop(guest, true)
@@ -81,9 +86,12 @@ export async function playStory(
     replaceMachine(site, spec)
     removeClockBatteries(site, spec)
     connectChannels(site, audience)
+    const owner = new Owner(site, chronicle, spec.subject && new Phone(site, 'ntfy', { hasAudience: true }))
     startNut(site, spec)
     if (spec.runtime === 'missing') hideRuntime(site)
     if (spec.bootGate === 'installed') installBootGates(site, listStoragesOnMains(spec))
+    // An open alert about updates would make each of these stories slower.
+    if (spec.subject !== undefined) site.nodes.withdrawUpdates()
     mutate?.(site)
     startTicking(site, spec, () => {
       judge.inspect()
@@ -98,7 +106,9 @@ export async function playStory(
     const episodesEndedAtMs = site.time.nowMs
     await afterEpisodes?.(site)
     if (isPostDue) await site.pass(30 * MINUTE_MS, () => !isPostDue(audience.on('slack', 'post')))
-    await morning(site, judge, episodesEndedAtMs)
+    if (spec.subject === undefined) await morning(site, judge, episodesEndedAtMs)
+    else await watchGuests({ site, chronicle, audience, story }, judge)
+    const guestRecord = judge.checkPromises()
     const stillDown = [...site.cluster.nodes, ...site.cluster.guests].flatMap((each) =>
       chronicle.absenceOf(each) ? each.name : [],
     )
@@ -109,7 +119,7 @@ export async function playStory(
 
     // The owner gets up and starts what is down. Whatever waited for that must then be restored too.
     chronicle.episodeTimesMs.push(site.time.nowMs)
-    if (owner.getUp()) await morning(site, judge)
+    if (spec.subject === undefined && owner.getUp()) await morning(site, judge)
     for (const { name, host, address } of owner.listSelfResetting()) {
       if (host.state === 'up' && host.resetsAfterMs === undefined && site.network.hasRoute(address))
         judge.report('false promise', name, `${name} is said to reset itself, but uses softdog`)
@@ -122,11 +132,13 @@ export async function playStory(
       warnings,
       stillDown,
       outages,
+      guestRecord,
       ownerUpAtMs,
       posts,
       arrivals: audience.arrivals,
       cuts: site.world.cuts.filter(({ by }) => by === 'command').map(({ host }) => host),
       starts: listStarts(site),
+      requests: judge.requests,
       outcome,
       refusals: site.refusals,
       hasCutDeadHost: site.world.cuts.some((cut) => cut.by === 'command' && cut.previousHostState !== 'standby'),

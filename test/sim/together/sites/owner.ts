@@ -3,26 +3,33 @@ import type { RunningDaemon } from '../../../../src/app/daemon.ts'
 import { findConfigurationRisks } from '../../../../src/config/risks/risks.ts'
 import { describeRisk } from '../../../../src/core/risk-catalog/risk.ts'
 import { buildHostReport } from '../../../../src/http/views/hosts.ts'
-import type { Action, ClusterNode } from '../../../../src/lab/world/index.ts'
+import type { Action, ClusterNode, Guest } from '../../../../src/lab/world/index.ts'
 import { BY } from '../episodes.ts'
+import type { Phone } from '../guests/phone.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import { APPLICATION_ALERTS } from './applications.ts'
 import type { Cause, Chronicle } from './chronicle.ts'
 import type { Episode } from './episodes.ts'
 import { GuestOwner } from './guest-owner.ts'
+import { word } from './wording.ts'
 
 /** The owner gives a drain this long before the reboot. */
 const DRAIN_MS = 3 * MINUTE_MS
 /** The owner asks for more time than the work takes. */
 const SPARE_MS = 15 * MINUTE_MS
+/** An owner who expects a post looks at the phone this often. */
+const REACTION_MS = 30_000
+const ACKNOWLEDGING_BUTTONS = ['Acknowledge', 'Cancel the restart']
 
 /** Does what the owner does. An episode that is impossible at its moment does nothing. */
 export class Owner {
   readonly #site: Site
   readonly #chronicle: Chronicle
   readonly #guests: GuestOwner
+  readonly #phone: Phone | undefined
 
-  constructor(site: Site, chronicle: Chronicle) {
+  constructor(site: Site, chronicle: Chronicle, phone?: Phone) {
+    this.#phone = phone
     this.#site = site
     this.#chronicle = chronicle
     this.#guests = new GuestOwner(site, chronicle)
@@ -76,6 +83,7 @@ export class Owner {
     const site = this.#site
     const forMs = minutes * MINUTE_MS
     const node = site.cluster.nodes.find(({ name }) => name === host)
+    const guest = site.cluster.guests.find(({ name }) => name === host)
     switch (kind) {
       case 'shutdown':
       case 'reboot':
@@ -105,6 +113,11 @@ export class Owner {
       }
       case 'acknowledge':
         return this.#acknowledge(host)
+      case 'acknowledge pressed':
+      case 'remedy pressed':
+        return guest !== undefined && this.#press(guest, kind === 'remedy pressed', forMs)
+      case 'guest muted':
+        return guest !== undefined && this.#mute(guest, forMs)
       case 'pause':
         return this.#pause(forMs)
       case 'resume':
@@ -161,6 +174,35 @@ export class Owner {
         .list({ status: 'firing', limit: 100 })
         .find(({ labels }) => labels.guest === guest?.id && APPLICATION_ALERTS.test(labels.alertname ?? ''))
       return alert === undefined ? { ok: false } : alerting.acknowledge(alert.id, BY, 'upgrade')
+    })
+  }
+
+  /** Looks at the phone until a post about the guest has such a button, and presses it. */
+  async #press(guest: Guest, isRemedy: boolean, forMs: number): Promise<boolean> {
+    const site = this.#site
+    const isWanted = ({ label }: { label: string }) => ACKNOWLEDGING_BUTTONS.includes(label) !== isRemedy
+    const findButton = () =>
+      this.#phone?.requests
+        .findLast(({ message, buttons }) => word(guest.name).test(message.title) && buttons?.some(isWanted))
+        ?.buttons?.find(isWanted)
+    const endMs = site.time.nowMs + forMs
+    while (findButton() === undefined && site.time.nowMs < endMs) await site.sleep(REACTION_MS)
+    const button = findButton()
+    if (button === undefined) return false
+    site.note(`PERSON presses "${button.label}"`)
+    if (isRemedy) this.#chronicle.guests.notePress(guest)
+    else this.#chronicle.acknowledged.add(guest.name)
+    this.#phone?.send(button.key)
+    return true
+  }
+
+  /** Creates the silence that "Mute" on the guest's screen does. */
+  async #mute(guest: Guest, forMs: number): Promise<boolean> {
+    const matchers = [`cluster=${this.#site.cluster.name}`, `guest=~"${guest.id}|${guest.vmid}"`]
+    return this.#ask(`mute ${guest.name}`, async ({ alerting }) => {
+      const result = alerting.createSilence({ by: BY, matchers, forMs, comment: 'Muted' })
+      if (result.ok) this.#chronicle.guests.noteMute(guest, forMs)
+      return result
     })
   }
 

@@ -1,25 +1,36 @@
 import type { ClusterNode, Guest } from '../../../../src/lab/world/index.ts'
 import type { Arrival, Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
-import { isApplicationDown, mayBeStarting } from './applications.ts'
+import { hasRingingApplication, isApplicationDown } from './applications.ts'
 import { isRing, isUnresolved } from './arrivals.ts'
+import { isProvider } from './build.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Report } from './findings.ts'
-import { CHANNELS, canSend } from './message-rules.ts'
+import { APPLICATION_DEADLINE_MS, CONSOLE_DEADLINE_MS, OWNERS_START_MS, SLOW_START_MS } from './guest-deadlines.ts'
+import { CHANNELS, canSend, isWaived } from './message-rules.ts'
 import { LAG_MS } from './statement-rules.ts'
 import { type SiteSpec, traitsOf } from './traits.ts'
-import { word } from './wording.ts'
+import { countsGuests, word } from './wording.ts'
 
 /** Only the time counts in which the mains are on and a message can leave. */
 const DEADLINE_MS = 20 * MINUTE_MS
-/** An application also has its six minutes, and the five in which its restart is announced. */
-const APPLICATION_DEADLINE_MS = DEADLINE_MS + 11 * MINUTE_MS
 const SILENCING_TAGS = ['no-alert', 'maintenance']
 
 type Subject = ClusterNode | Guest
-type Outage = { readonly sinceMs: number; waitedMs: number; isReported?: boolean }
+type Outage = {
+  readonly sinceMs: number
+  waitedMs: number
+  /** The deadline does not end just after a console is closed, or in an application's first start after its node's. */
+  graceEndsMs: number
+  isReported?: boolean
+}
 
-/** Rule 9: the owner does not sleep through real harm. */
+/** Once an excuse has ended, or the problem that rang earlier is resolved, the watchdog needs a moment to ring. */
+function leaveTimeToRing(outage: Outage, deadlineMs: number): void {
+  outage.waitedMs = Math.min(outage.waitedMs, deadlineMs - LAG_MS)
+}
+
+/** Rule 9, which for guests is promise 1: the owner does not sleep through real harm. */
 export class RingRules {
   /** Whether the watchdog still has time to ring for something that is down. */
   isRingDue = false
@@ -29,6 +40,8 @@ export class RingRules {
   readonly #report: Report
   readonly #audience: Audience
   readonly #outages = new Map<Subject, Outage>()
+  /** An application is also down while its guest is, so a boot does not begin its outage again. */
+  readonly #applicationOutages = new Map<Subject, Outage>()
   #inspectedAtMs = 0
   #readCount = 0
 
@@ -43,35 +56,70 @@ export class RingRules {
   inspect(): void {
     const { cluster, time } = this.#site
     this.isRingDue = false
-    for (const subject of [...cluster.nodes, ...cluster.guests]) {
-      const hasDeadCard = 'host' in subject && subject.host.isNetworkDown
-      if ('vmid' in subject && this.#lacksApplication(subject)) this.#followOutage(subject, APPLICATION_DEADLINE_MS)
-      else if (hasDeadCard || this.#chronicle.absenceOf(subject)) this.#followOutage(subject, DEADLINE_MS)
-      else this.#outages.delete(subject)
+    for (const node of cluster.nodes) {
+      const isDown = node.host.isNetworkDown || this.#chronicle.absenceOf(node) !== undefined
+      const outage = this.#track(this.#outages, node, isDown)
+      if (outage && !this.#mayNodeBeDown(node) && this.#countTime(outage)) this.#awaitRing(node, outage, DEADLINE_MS)
     }
+    for (const guest of cluster.guests) this.#inspectGuest(guest)
     this.#inspectedAtMs = time.nowMs
     for (const arrival of this.#audience.arrivals.slice(this.#readCount))
       if (arrival.how === 'post' && arrival.message.isSilent) this.#checkSilentPost(arrival)
     this.#readCount = this.#audience.arrivals.length
   }
 
-  #lacksApplication(guest: Guest): boolean {
-    return isApplicationDown(this.#spec, guest) && !this.#chronicle.acknowledged.has(guest.name)
+  #inspectGuest(guest: Guest): void {
+    const absence = this.#chronicle.absenceOf(guest)
+    const outage = this.#track(this.#outages, guest, absence !== undefined)
+    if (outage) this.#followGuest(guest, outage, DEADLINE_MS)
+
+    const isAway = absence !== undefined && hasRingingApplication(this.#spec, guest)
+    const applicationOutage = this.#track(
+      this.#applicationOutages,
+      guest,
+      isAway || isApplicationDown(this.#spec, guest),
+    )
+    if (applicationOutage === undefined) return
+    if (absence?.isWithNode || absence?.isOnBattery)
+      applicationOutage.graceEndsMs = this.#site.time.nowMs + SLOW_START_MS + LAG_MS
+    this.#followGuest(guest, applicationOutage, APPLICATION_DEADLINE_MS)
   }
 
-  #followOutage(subject: Subject, deadlineMs: number): void {
-    const { world, time } = this.#site
-    const outage = this.#outages.get(subject) ?? { sinceMs: time.nowMs, waitedMs: 0 }
-    this.#outages.set(subject, outage)
-    const isOwnersChoice = 'host' in subject ? this.#mayNodeBeDown(subject) : this.#mayGuestBeDown(subject)
-    if (isOwnersChoice || this.#spec.ring === 'critical' || !world.mainsOn || !canSend(this.#site)) return
+  /** Begins, continues or ends the outage of a subject. */
+  #track(outages: Map<Subject, Outage>, subject: Subject, isDown: boolean): Outage | undefined {
+    if (!isDown) return void outages.delete(subject)
+    const outage = outages.get(subject) ?? { sinceMs: this.#site.time.nowMs, waitedMs: 0, graceEndsMs: 0 }
+    outages.set(subject, outage)
+    return outage
+  }
 
+  /** Adds the time since the last inspection if a ring could have left in it. Returns whether one could. */
+  #countTime(outage: Outage): boolean {
+    const { world, time } = this.#site
+    if (this.#spec.ring === 'critical' || !world.mainsOn || !canSend(this.#site)) return false
     outage.waitedMs += time.nowMs - this.#inspectedAtMs
-    if ('vmid' in subject && this.#lacksApplication(subject) && mayBeStarting(subject, time.nowMs))
-      outage.waitedMs = Math.min(outage.waitedMs, deadlineMs - LAG_MS)
-    // If the problem that rang earlier is resolved, the watchdog needs a moment to ring for what is still down.
-    if (this.#hasRung(outage)) outage.waitedMs = Math.min(outage.waitedMs, deadlineMs - LAG_MS)
-    else if (outage.waitedMs <= deadlineMs) this.isRingDue = true
+    return true
+  }
+
+  #followGuest(guest: Guest, outage: Outage, usualDeadlineMs: number): void {
+    const { nowMs } = this.#site.time
+    const { guests } = this.#chronicle
+    const isAtConsole = guests.hasOpenConsole(guest)
+    const deadlineMs = isAtConsole ? CONSOLE_DEADLINE_MS : usualDeadlineMs
+    // The manual lets the wait for an application begin again after a backup, so that time does not count.
+    if (guests.isInBackup(guest)) return leaveTimeToRing(outage, deadlineMs)
+    if (this.#mayGuestBeDown(guest) || !this.#countTime(outage)) return
+    if (isWaived(this.#chronicle, guest, nowMs)) return leaveTimeToRing(outage, deadlineMs)
+
+    const startEndsMs = guests.ownerStartedAtMs(guest) + OWNERS_START_MS[isAtConsole ? 'at the console' : 'usual']
+    if (nowMs < startEndsMs) leaveTimeToRing(outage, deadlineMs)
+    if (isAtConsole) outage.graceEndsMs = Math.max(outage.graceEndsMs, nowMs + LAG_MS)
+    this.#awaitRing(guest, outage, deadlineMs, !isAtConsole && nowMs < outage.graceEndsMs)
+  }
+
+  #awaitRing(subject: Subject, outage: Outage, deadlineMs: number, isInGrace = false): void {
+    if (this.#hasRung(subject, outage)) leaveTimeToRing(outage, deadlineMs)
+    else if (outage.waitedMs <= deadlineMs || isInGrace) this.isRingDue = true
     else if (!outage.isReported) this.#reportSilence(subject, outage)
   }
 
@@ -88,11 +136,18 @@ export class RingRules {
     )
   }
 
-  #hasRung({ sinceMs }: Outage): boolean {
+  #hasRung(subject: Subject, { sinceMs }: Outage): boolean {
     return CHANNELS.every((channel) => {
       const arrivals = this.#audience.on(channel)
-      return arrivals.filter(isRing).some((ring) => ring.atMs >= sinceMs || isUnresolved(ring, arrivals))
+      const rings = arrivals.filter((arrival) => isRing(arrival) && !this.#isAboutOthers(arrival, subject))
+      return rings.some((ring) => ring.atMs >= sinceMs || isUnresolved(ring, arrivals))
     })
+  }
+
+  /** A ring about a node, a storage, the power or a guest that others need may have named the cause. */
+  #isAboutOthers({ message, text }: Arrival, subject: Subject): boolean {
+    if ('host' in subject || word(subject.name).test(text) || countsGuests(text)) return false
+    return this.#site.cluster.guests.some((guest) => !isProvider(guest) && word(guest.name).test(message.title))
   }
 
   #mayNodeBeDown(node: ClusterNode): boolean {
@@ -106,7 +161,8 @@ export class RingRules {
   #mayGuestBeDown(guest: Guest): boolean {
     const chronicle = this.#chronicle
     const node = this.#site.cluster.nodes.find(({ name }) => name === guest.node)
-    if (chronicle.stoppedGuests.has(guest) || guest.tags.some((tag) => SILENCING_TAGS.includes(tag))) return true
+    if (chronicle.stoppedGuests.get(guest)?.isThroughProxmox || guest.tags.some((tag) => SILENCING_TAGS.includes(tag)))
+      return true
     if (node === undefined || this.#mayNodeBeDown(node) || chronicle.findRunningCopy(guest)) return true
     if (chronicle.absenceOf(guest)?.by !== 'owner') return false
     // An owner who reboots a node expects its guests with "Start at boot" to come back.
@@ -118,7 +174,7 @@ export class RingRules {
     const { title } = post.message
     if (isRing(post)) this.#report('wrongly silent', 'site', `"${title}" is critical, but was posted silently`)
     if (!post.text.includes('Action required')) return
-    for (const { name } of this.#outages.keys())
+    for (const { name } of [...this.#outages.keys(), ...this.#applicationOutages.keys()])
       if (word(name).test(post.text))
         this.#report(
           'wrongly silent',

@@ -2,6 +2,7 @@ import { seededRandom } from '../../../e2e/site/seeded-random.ts'
 import { guestsOf, isProvider } from './build.ts'
 import { complicate } from './complications.ts'
 import { describeEpisode, type Episode, type EventKind, MAINS_FAILURES, SENTENCES } from './episodes.ts'
+import { drawGuestStory, FIRST_GUEST_SEED } from './pairs/stories.ts'
 import { drawSite, listStoragesOnMains, nodesOf, pickWeighted, type SiteSpec, type Traits, traitsOf } from './traits.ts'
 
 /** A site and what happens to it. It is plain data, so a failing story can be pasted into a test. */
@@ -148,6 +149,7 @@ const SAG_CHANCE = 0.3
 
 /** The complications have their own random stream, so a change to them leaves the rest of each story as it is. */
 export function drawStory(seed: number): Story {
+  if (seed >= FIRST_GUEST_SEED) return drawGuestStory(seed).story
   const random = seededRandom(seed)
   return complicate(drawPlainStory(drawSiteOfSeed(seed, random), random), seededRandom(~seed))
 }

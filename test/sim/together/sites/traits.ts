@@ -99,6 +99,10 @@ export type SiteSpec = Partial<Traits> & {
    * Otherwise the watchdog has to find it.
    */
   readonly application?: { readonly guest: string; readonly restart?: boolean }
+  /** Makes the site a mini PC, whose stories are about a guest of this kind. `mini-pc.ts` describes that site. */
+  readonly subject?: 'vm' | 'bare-vm' | 'container'
+  /** Allows the watchdog to restart that guest for its application, or to reset the VM that has none. */
+  readonly restarts?: true
   /** Gives this VM a guest agent. */
   readonly agent?: string
   /** Quiet hours last this long from the start of the simulation. */
@@ -117,6 +121,11 @@ const PLAIN = {
   // JavaScript sorts numeric keys, so these are not the first ones.
   ...{ nodes: '3', bootSeconds: '60' },
 } as Traits
+
+/** One node with the watchdog inside, and without a plug or a UPS. */
+export const MINI_PC = { nodes: '1', watchdog: 'guest', outlets: 'none' } as const
+/** The names of the guest that the stories of a mini PC are about, and of the one beside it. */
+export const [SUBJECT, NEIGHBOUR] = ['photos', 'wiki']
 
 export const traitsOf = (spec: SiteSpec): Traits => ({ ...PLAIN, ...spec })
 export const nodesOf = (spec: SiteSpec) =>
@@ -193,6 +202,8 @@ export function normalize(spec: SiteSpec): SiteSpec {
     ...(spec.gauge && upses !== 'none' && { gauge: spec.gauge }),
     ...(spec.ring && { ring: spec.ring }),
     ...(spec.application && { application: spec.application }),
+    ...(spec.subject && { ...MINI_PC, subject: spec.subject }),
+    ...(spec.subject && spec.restarts && { restarts: spec.restarts }),
     ...(spec.agent && { agent: spec.agent }),
     ...(spec.quietMinutes && { quietMinutes: spec.quietMinutes }),
   }

@@ -14,6 +14,8 @@ export function saysTrouble(name: string): RegExp {
 /** Matches the end of a shortened list of guests, as in `wiki (102) and 3 more`. */
 const GUEST_COUNT = /(?<=\(\d+\) and |\(\d+\).*\((?:and|likewise) )\d+ more/g
 
+export const countsGuests = (text: string) => text.search(GUEST_COUNT) >= 0
+
 /**
  * Returns those of the guests that are `down` which a post counts instead of naming them. A count says nothing about any
  * of them unless it covers them all, or all on the nodes whose guests the post names.

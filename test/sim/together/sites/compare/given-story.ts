@@ -7,7 +7,18 @@ import { nodesOf, VARIANTS } from '../traits.ts'
 
 // In a mistyped story nothing would happen with either source, which would look like a pass.
 
-const OTHER_SITE_KEYS = ['homelab', 'application', 'agent', 'quietMinutes', 'on', 'runsIn', 'gauge', 'ring']
+const OTHER_SITE_KEYS = [
+  'homelab',
+  'application',
+  'subject',
+  'restarts',
+  'agent',
+  'quietMinutes',
+  'on',
+  'runsIn',
+  'gauge',
+  'ring',
+]
 const siteSchema = z.strictObject({
   ...Object.fromEntries(Object.entries(VARIANTS).map(([trait, weights]) => [trait, z.enum(Object.keys(weights))])),
   ...Object.fromEntries(OTHER_SITE_KEYS.map((key) => [key, z.unknown()])),

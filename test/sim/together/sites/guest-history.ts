@@ -1,0 +1,70 @@
+import { MINUTE_MS } from '../site.ts'
+
+// What the world has recorded about a guest in one night, and the questions that the promises ask about it.
+
+export type Period = { readonly fromMs: number; readonly toMs: number }
+
+/** A guest that `boots` does so at its usual pace. One that is `stuck` has shown no sign of life since its start. */
+export type Condition = 'works' | 'boots' | 'application down' | 'stuck' | 'hung' | 'frozen' | 'stopped'
+
+/** `by` says who began the phase. A `poweroff` or a reboot from inside is a fault, since Proxmox shows no order for it. */
+export type Phase = Period & { readonly condition: Condition; readonly by: 'fault' | 'owner' | 'watchdog' }
+
+/** A start or reboot by the owner that took place, or a repair that the watchdog requested by itself or for a press. */
+export type Start = { readonly atMs: number; readonly by: 'owner' | 'watchdog' | 'press' }
+
+export type GuestHistory = {
+  readonly name: string
+  readonly vmid: number
+  /** They cover the night without a gap. */
+  readonly phases: readonly Phase[]
+  readonly starts: readonly Start[]
+  readonly consoles: readonly Period[]
+  readonly mutes: readonly Period[]
+  /** The guest's own backups. */
+  readonly backups: readonly Period[]
+  /** Each lasts until the guest works again. */
+  readonly acknowledgements: readonly Period[]
+}
+
+/** A time for which a guest or its application did not work. */
+export type GuestOutage = Period & { readonly phases: readonly Phase[]; readonly isOver: boolean }
+
+/** A guest that has worked for this long has been seen to work. */
+export const SEEN_WORKING_MS = 2 * MINUTE_MS
+
+export const contains = ({ fromMs, toMs }: Period, atMs: number) => fromMs <= atMs && atMs <= toMs
+export const lengthOf = ({ fromMs, toMs }: Period) => toMs - fromMs
+export const overlapsAny = (periods: readonly Period[], { fromMs, toMs }: Period) =>
+  periods.some((period) => period.fromMs <= toMs && fromMs <= period.toMs)
+
+export const findPhase = ({ phases }: GuestHistory, atMs: number) => phases.findLast(({ fromMs }) => fromMs <= atMs)
+
+export const listWorkingPhases = ({ phases }: GuestHistory) => phases.filter(({ condition }) => condition === 'works')
+
+export function listOutages({ phases }: GuestHistory): GuestOutage[] {
+  const groups: Phase[][] = []
+  for (const [index, phase] of phases.entries()) {
+    if (phase.condition === 'works') continue
+    if (index === 0 || phases[index - 1]?.condition === 'works') groups.push([])
+    groups.at(-1)?.push(phase)
+  }
+  return groups.map((group) => ({
+    fromMs: group[0]?.fromMs ?? 0,
+    toMs: group.at(-1)?.toMs ?? 0,
+    phases: group,
+    isOver: group.at(-1) !== phases.at(-1),
+  }))
+}
+
+/** Returns the outage that lasts at this time, or else the last one before it. */
+export const findOutage = (guest: GuestHistory, atMs: number) =>
+  listOutages(guest).findLast(({ fromMs }) => fromMs <= atMs)
+
+/** Lists the phases that a failure began. A boot that does not bring a guest back is no further failure. */
+export function listFailures({ phases }: GuestHistory): Phase[] {
+  return phases.filter(({ condition, by }, index) => {
+    if (index === 0 || by !== 'fault' || condition === 'works') return false
+    return phases[index - 1]?.condition === 'works' || ['stopped', 'hung', 'frozen'].includes(condition)
+  })
+}

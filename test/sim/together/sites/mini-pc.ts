@@ -1,0 +1,37 @@
+import type { GuestSpec, WorldSpec } from '../../../../src/lab/world/index.ts'
+import type { HostSpec } from '../../../../src/lab/world/spec.ts'
+import { APPLICATION } from './applications.ts'
+import { NEIGHBOUR, type SiteSpec, SUBJECT } from './traits.ts'
+
+export const BACKUP_STORAGE = 'backups'
+
+const USUAL = { node: 'pve1', onboot: true, shutdownMs: 10_000, applications: [APPLICATION] }
+const SUBJECTS = {
+  vm: { agent: true },
+  'bare-vm': { agent: true, applications: [] },
+  container: { type: 'lxc' },
+} as const
+
+/** Gives a single node the subject of its stories, a container with an application beside it, and a NAS for backups. */
+export function furnishMiniPc(
+  world: WorldSpec,
+  { subject = 'vm' }: SiteSpec,
+  providers: readonly GuestSpec[],
+  nas: HostSpec,
+): WorldSpec {
+  const guests: GuestSpec[] = [
+    { ...USUAL, vmid: 130, name: SUBJECT, addresses: ['192.0.2.130'], ...SUBJECTS[subject] },
+    { ...USUAL, vmid: 131, name: NEIGHBOUR, addresses: ['192.0.2.131'], type: 'lxc' },
+    ...providers,
+  ]
+  const storages = [
+    { name: 'local' },
+    { name: BACKUP_STORAGE, type: 'nfs', content: 'backup', shared: true, serverHost: nas.name },
+  ]
+  const backupJobs = [{ id: 'nightly', schedule: '02:00', storage: BACKUP_STORAGE }]
+  return {
+    ...world,
+    hosts: [...world.hosts, nas],
+    clusters: world.clusters?.map((cluster) => ({ ...cluster, guests, storages, backupJobs })),
+  }
+}

@@ -1,0 +1,88 @@
+import { seededRandom } from '../../../../e2e/site/seeded-random.ts'
+import type { Story } from '../story.ts'
+import { MINI_PC, pickWeighted, type SiteSpec } from '../traits.ts'
+import { EVENT_NAMES, type EventName, isHarmless, isPossible, listGaps, type Occurrence, toEpisodes } from './events.ts'
+
+/** A story about one guest of a mini PC. Its name, such as `vm+restarts: app-dies @0.5 reboot`, tells it in short. */
+export type GuestStory = { readonly name: string; readonly events: readonly EventName[]; readonly story: Story }
+
+type Subject = NonNullable<SiteSpec['subject']>
+const SUBJECT_WEIGHTS: Record<Subject, number> = { vm: 2, 'bare-vm': 1, container: 1 }
+
+/** From this seed on, each draws a longer story about one guest. The weekly random nights stay below it. */
+export const FIRST_GUEST_SEED = 2_000_000_001
+
+function buildStory(subject: Subject, restarts: boolean, occurrences: readonly Occurrence[]): GuestStory {
+  const steps = occurrences.map(({ name, minute }, index) => (index === 0 ? name : `@${minute} ${name}`))
+  return {
+    name: `${subject}${restarts ? '+restarts' : ''}: ${steps.join(' ')}`,
+    events: occurrences.map(({ name }) => name),
+    story: { site: { ...MINI_PC, subject, ...(restarts && { restarts }) }, episodes: toEpisodes(occurrences) },
+  }
+}
+
+/** No pair has a third repair, or a failure after a remedy that has helped. */
+const TRIPLES: readonly (readonly [Subject, restarts: boolean, ...EventName[]])[] = [
+  ['vm', false, 'killed', 'killed', 'killed'],
+  ['container', false, 'killed', 'killed', 'killed'],
+  ['vm', true, 'app-dies', 'app-dies', 'app-dies'],
+  ['bare-vm', true, 'hangs', 'hangs', 'hangs'],
+  ...(['app-dies', 'hangs', 'io-error', 'crash'] as const).map((name) => ['vm', false, name, 'remedy', name] as const),
+]
+const TRIPLE_GAP_MINUTES = 20
+
+/** Lists each failure alone, every ordered pair of events that is possible and is not harmless, and a few triples. */
+export function listPairs(): GuestStory[] {
+  const triples = TRIPLES.map(([subject, restarts, ...names]) =>
+    buildStory(
+      subject,
+      restarts,
+      names.map((name, index) => ({ name, minute: index * TRIPLE_GAP_MINUTES })),
+    ),
+  )
+  const pairs = (Object.keys(SUBJECT_WEIGHTS) as Subject[]).flatMap((subject) =>
+    EVENT_NAMES.filter((name) => isPossible({ subject }, [], { name, minute: 0 })).flatMap((name) => {
+      const alone = isHarmless(name) ? [] : [false, true].map((is) => buildStory(subject, is, [{ name, minute: 0 }]))
+      return [...alone, ...EVENT_NAMES.flatMap((second) => listStoriesOfPair(subject, name, second))]
+    }),
+  )
+  return [...pairs, ...triples]
+}
+
+/** The gaps of a pair take turns in allowing restarts. For a subject that gets only one gap, the pairs take turns. */
+function listStoriesOfPair(subject: Subject, firstName: EventName, secondName: EventName): GuestStory[] {
+  if (isHarmless(firstName) && isHarmless(secondName)) return []
+  const first = { name: firstName, minute: 0 }
+  const seconds = listGaps(firstName)
+    .map((minute) => ({ name: secondName, minute }))
+    .filter((second) => isPossible({ subject }, [first], second))
+  const [row, column] = [EVENT_NAMES.indexOf(firstName), EVENT_NAMES.indexOf(secondName)]
+  const chosen = Math.floor((row + column) / 2) % seconds.length
+  // A reset changes every story of a hung VM that has no application, so those are played with and without it.
+  const mayBeReset = subject === 'bare-vm' && [firstName, secondName].includes('hangs')
+  const settings = mayBeReset ? [false, true] : [(row + column) % 2 === 1]
+  return seconds.flatMap((second, index) => {
+    if (subject === 'vm') return buildStory(subject, (row + column + index) % 2 === 1, [first, second])
+    return index === chosen ? settings.map((restarts) => buildStory(subject, restarts, [first, second])) : []
+  })
+}
+
+/** Draws three to six events. Each follows the one before it after one of that event's gaps. */
+export function drawGuestStory(seed: number): GuestStory {
+  const random = seededRandom(seed)
+  const pick = <T>(all: readonly T[]) => all[Math.floor(random() * all.length)] as T
+  const subject = pickWeighted(random, SUBJECT_WEIGHTS)
+  const restarts = random() < 0.5
+  const count = pick([3, 4, 5, 6])
+  const occurrences: Occurrence[] = []
+  let minute = 0
+  while (occurrences.length < count) {
+    const possible = EVENT_NAMES.filter((name) => isPossible({ subject }, occurrences, { name, minute }))
+    const needsHarm = occurrences.length === count - 1 && occurrences.every(({ name }) => isHarmless(name))
+    const name = pick(possible.filter((each) => !needsHarm || !isHarmless(each)))
+    occurrences.push({ name, minute })
+    // The jitter keeps the events off the grid of every poll.
+    minute = Number((minute + pick(listGaps(name)) + random() * 0.4).toFixed(2))
+  }
+  return buildStory(subject, restarts, occurrences)
+}

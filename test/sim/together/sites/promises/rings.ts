@@ -1,0 +1,143 @@
+import { MINUTE_MS } from '../../site.ts'
+import { APPLICATION_DEADLINE_MS, OWNERS_START_MS } from '../guest-deadlines.ts'
+import {
+  contains,
+  findOutage,
+  findPhase,
+  type GuestHistory,
+  type GuestOutage,
+  lengthOf,
+  listFailures,
+  listOutages,
+  overlapsAny,
+  SEEN_WORKING_MS,
+} from '../guest-history.ts'
+import { LAG_MS } from '../statement-rules.ts'
+import { findThing, names, worksIn } from './reading.ts'
+import type { Breach, GuestRecord, Note } from './record.ts'
+
+// Promises 2 to 5 say when a guest must not ring.
+
+/** A ring that leaves this soon after a change may have been decided before it. */
+const IN_FLIGHT_MS = MINUTE_MS
+/** Every post waits about this long for further alerts. */
+const GROUP_WAIT_MS = 15_000
+const RECENT_CONSOLE_MS = 60 * MINUTE_MS
+const REPAIR_MS = { usual: 15 * MINUTE_MS, 'after a restart': 10 * MINUTE_MS }
+/** From then on, promise 1 asks for a ring even if a repair is about to succeed. */
+const RING_DUE_MS = APPLICATION_DEADLINE_MS - LAG_MS
+const REMINDER_MS = 4 * 60 * MINUTE_MS
+
+type Scene = { readonly record: GuestRecord; readonly guest: GuestHistory; readonly ring: Note }
+type Objection = readonly [kind: Breach['kind'], reason: string]
+
+/** A ring that names several guests is needless only if it is so for each of them. */
+export function listNeedlessRings(record: GuestRecord): Breach[] {
+  return record.notes.flatMap((ring) => {
+    if (ring.loudness !== 'ring') return []
+    const guests = record.guests.filter((guest) => names(ring.title, guest))
+    const objections = guests.map((guest) => findObjection({ record, guest, ring }))
+    const [kind, reason] = objections[0] ?? []
+    if (kind === undefined || objections.includes(undefined)) return []
+    return { kind, subject: guests[0]?.name ?? '', atMs: ring.atMs, sentence: `"${ring.title}" rang, ${reason}` }
+  })
+}
+
+function findObjection(scene: Scene): Objection | undefined {
+  if (hasWorked(scene)) return ['rang while working', 'but that had worked for two minutes']
+  if (isStoppedByOwner(scene)) return ['rang for a stop', 'after its owner had stopped it in Proxmox']
+  if (isBootingForOwner(scene)) return ['rang for a start', 'within 15 minutes of its owner’s start']
+  if (isOwnerAtConsole(scene)) return ['rang at the console', 'while its owner was working at the console']
+  if (isBeingRepaired(scene)) return ['rang for a repair', 'although the watchdog repaired it in time']
+  if (hasRungEnough(scene)) return ['rang again', 'although nothing further had failed since the last ring']
+  return undefined
+}
+
+function hasWorked({ guest, ring }: Scene): boolean {
+  const lately = { fromMs: ring.atMs - SEEN_WORKING_MS, toMs: ring.atMs }
+  const thing = findThing(ring.title)
+  return guest.phases.every((phase) => worksIn(phase.condition, thing) || !overlapsAny([phase], lately))
+}
+
+function isStoppedByOwner({ guest, ring }: Scene): boolean {
+  const phase = findPhase(guest, ring.atMs)
+  return phase?.condition === 'stopped' && phase.by === 'owner' && ring.atMs - phase.fromMs > IN_FLIGHT_MS
+}
+
+/** Returns the time of the owner's last start, if the guest has neither worked nor failed again since. */
+function findPendingStartMs({ guest, ring }: Scene): number | undefined {
+  const start = guest.starts.findLast(({ by, atMs }) => by === 'owner' && atMs <= ring.atMs)
+  if (start === undefined) return undefined
+  const since = guest.phases.filter(({ fromMs, toMs }) => toMs > start.atMs + 5_000 && fromMs <= ring.atMs)
+  const isPending = since.every(({ condition }) => ['boots', 'stuck', 'application down'].includes(condition))
+  return isPending ? start.atMs : undefined
+}
+
+function isBootingForOwner(scene: Scene): boolean {
+  const agoMs = scene.ring.atMs - (findPendingStartMs(scene) ?? Number.NEGATIVE_INFINITY)
+  return agoMs > IN_FLIGHT_MS && agoMs < OWNERS_START_MS.usual
+}
+
+function isOwnerAtConsole(scene: Scene): boolean {
+  const { guest, ring } = scene
+  const console = guest.consoles.find((each) => contains(each, ring.atMs) && ring.atMs - each.fromMs > IN_FLIGHT_MS)
+  const outage = findOutage(guest, ring.atMs)
+  if (console === undefined || outage === undefined || !contains(outage, ring.atMs)) return false
+  if (['stopped', 'frozen'].includes(findPhase(guest, ring.atMs)?.condition ?? '')) return false
+  const startMs = findPendingStartMs(scene) ?? Number.NEGATIVE_INFINITY
+  const isBeforeFailure = console.fromMs <= outage.fromMs && outage.fromMs - console.fromMs < RECENT_CONSOLE_MS
+  const isInBoot = console.fromMs >= startMs && console.fromMs - startMs < OWNERS_START_MS.usual
+  const holdEndsMs = Math.max(outage.fromMs, startMs) + OWNERS_START_MS['at the console']
+  return (isBeforeFailure || isInBoot) && ring.atMs < holdEndsMs - IN_FLIGHT_MS
+}
+
+/** Reports whether the watchdog has ended an outage by itself, and as soon as the promise says. */
+export function wasRepairedInTime(guest: GuestHistory, outage: GuestOutage): boolean {
+  const repair = guest.starts.findLast(({ atMs }) => contains(outage, atMs))
+  if (!outage.isOver || repair?.by !== 'watchdog') return false
+  const isApplication = outage.phases[0]?.condition === 'application down'
+  const isSoonAfterRestart = isApplication && outage.toMs - repair.atMs <= REPAIR_MS['after a restart']
+  return lengthOf(outage) <= REPAIR_MS.usual || isSoonAfterRestart
+}
+
+function isBeingRepaired(scene: Scene): boolean {
+  const { guest, ring } = scene
+  const outage = findOutage(guest, ring.atMs)
+  if (outage === undefined || !wasRepairedInTime(guest, outage)) return false
+  if (ring.atMs - outage.fromMs >= RING_DUE_MS || wasRepairHeld(scene, outage)) return false
+  const { earlier = [], later = [] } = Object.groupBy(listFailures(guest), ({ fromMs }) =>
+    fromMs <= ring.atMs ? 'earlier' : 'later',
+  )
+  // The repair of a later failure can cure this one by chance.
+  return earlier.length < 3 && !later.some(({ fromMs }) => fromMs < outage.toMs)
+}
+
+/** The manual holds a restart back for a console, a backup job, a mute or another failed guest, and then rings. */
+function wasRepairHeld({ record, guest, ring }: Scene, { fromMs, phases }: GuestOutage): boolean {
+  if (!phases.some(({ condition }) => condition === 'application down' || condition === 'hung')) return false
+  const otherOutages = record.guests.filter((other) => other !== guest).flatMap(listOutages)
+  const holds = [...guest.consoles, ...guest.mutes, ...record.backupJobs, ...otherOutages]
+  return overlapsAny(holds, { fromMs, toMs: ring.atMs })
+}
+
+/** Each start or repair since the first ring of an outage may ring once. Any other ring needs a further failure. */
+function hasRungEnough({ record, guest, ring }: Scene): boolean {
+  const outage = findOutage(guest, ring.atMs)
+  if (outage === undefined) return false
+  const rings = record.notes
+    .filter(({ channel, loudness, title }) => channel === ring.channel && loudness === 'ring' && names(title, guest))
+    .filter(({ atMs }) => atMs >= outage.fromMs && atMs <= ring.atMs)
+  const furtherFailures = listFailures(guest).filter(({ fromMs }) => fromMs > outage.fromMs)
+  const lacksGround = rings.map(({ atMs, title }, index) => {
+    const last = rings[index - 1]
+    if (last === undefined || atMs - last.atMs >= REMINDER_MS) return false
+    // The manual reports whatever still fires at the end of a mute.
+    if (guest.mutes.some(({ toMs }) => toMs > last.atMs && toMs <= atMs)) return false
+    // A ring about something else may have left just after the further failure.
+    const sinceMs = last.title === title ? last.atMs : last.atMs - IN_FLIGHT_MS
+    return !furtherFailures.some(({ fromMs }) => fromMs > sinceMs && fromMs <= atMs)
+  })
+  const firstMs = (rings[0]?.atMs ?? 0) - GROUP_WAIT_MS
+  const startCount = guest.starts.filter(({ atMs }) => atMs >= firstMs && atMs <= ring.atMs).length
+  return lacksGround.at(-1) === true && lacksGround.filter(Boolean).length > startCount
+}
