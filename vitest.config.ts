@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
+import { PART_VARIABLE, selectFilesOfPart } from './scripts/test/deep-parts.ts'
 import { isComputing, isQuick, isTimeCritical, listTestFiles, SUITE_VARIABLE } from './scripts/test/suites.ts'
 import { HOUR_MS } from './src/core/time.ts'
 import { CAPPED } from './test/limits/capped-files.ts'
@@ -76,6 +77,8 @@ class LongestFirst extends BaseSequencer {
 // Tests use the same compile cache as bin/proxmox-watchdog, so that each module is compiled only once.
 process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL('node_modules/.cache/node', import.meta.url))
 
+const files = selectFilesOfPart(listTestFiles(process.env[SUITE_VARIABLE]), process.env[PART_VARIABLE])
+
 export default defineConfig({
   test: {
     // Node runs the source directly, as it does for users. Vite's runner turns each import into a getter, which slows
@@ -89,6 +92,6 @@ export default defineConfig({
     expect: { poll: { timeout: 240_000, interval: 50 } },
     coverage: { provider: 'v8', include: ['src/**'] },
     sequence: { sequencer: LongestFirst },
-    projects: [...Map.groupBy(listTestFiles(process.env[SUITE_VARIABLE]), projectName)].map(project),
+    projects: [...Map.groupBy(files, projectName)].map(project),
   },
 })

@@ -6,7 +6,15 @@ import { fileURLToPath } from 'node:url'
 import { parseCLI } from 'vitest/node'
 import { installThirdPartyPrograms } from './peers.ts'
 import { buildProgram } from './test/built-program.ts'
-import { DEEP_TEST_FILES, listTestFiles, needsThirdPartyPrograms, SUITE_VARIABLE, SUITES } from './test/suites.ts'
+import { describeParts, findPart, PART_VARIABLE, selectFilesOfPart } from './test/deep-parts.ts'
+import {
+  DEEP_TEST_FILES,
+  isComputing,
+  listTestFiles,
+  needsThirdPartyPrograms,
+  SUITE_VARIABLE,
+  SUITES,
+} from './test/suites.ts'
 import {
   formatSlowestFiles,
   formatSummary,
@@ -18,7 +26,8 @@ import {
 
 /**
  * This script runs one test suite and prints a summary. The first argument names the suite, and the rest are passed to
- * vitest. If they include paths, only those files run, regardless of their suite.
+ * vitest. If they include paths, only those files run, regardless of their suite. A number after `deep` selects a part
+ * of that suite.
  */
 const root = fileURLToPath(new URL('..', import.meta.url))
 const forwardedSignals = ['SIGINT', 'SIGTERM'] as const
@@ -86,11 +95,17 @@ async function runVitest(args: readonly string[], options: ToolOptions): Promise
  * program on a terminal of its own gets as much CPU time as the whole suite. They need no peer, so they also run while
  * the peers are being unpacked.
  */
-function runWholeSuite(args: readonly string[], env: Env, peersReady: Promise<void>): Promise<TestRunSummary[]> {
-  return Promise.all([
-    runVitest(['--project=computing*', ...args], { env, isBackground: true }),
-    peersReady.then(() => runVitest(['--project=!computing*', ...args], { env })),
-  ])
+function runWholeSuite(
+  files: readonly string[],
+  args: readonly string[],
+  env: Env,
+  peersReady: Promise<void>,
+): Promise<TestRunSummary[]> {
+  const runs: Promise<TestRunSummary>[] = []
+  if (files.some(isComputing)) runs.push(runVitest(['--project=computing*', ...args], { env, isBackground: true }))
+  if (!files.every(isComputing))
+    runs.push(peersReady.then(() => runVitest(['--project=!computing*', ...args], { env })))
+  return Promise.all(runs)
 }
 
 async function runSomeFiles(args: readonly string[], env: Env, peersReady: Promise<void>): Promise<TestRunSummary[]> {
@@ -111,15 +126,23 @@ for (const signal of forwardedSignals) {
     receivedSignal = signal
   })
 }
-const [name, ...args] = process.argv.slice(2)
+const [name, ...allArgs] = process.argv.slice(2)
 const suite = SUITES.find((candidate) => candidate === name)
 if (suite === undefined) throw new Error(`The first argument must be one of ${SUITES.join(', ')}.`)
+const part = suite === 'deep' && /^\d+$/.test(allArgs[0] ?? '') ? allArgs[0] : undefined
+const args = part === undefined ? allArgs : allArgs.slice(1)
+if (part !== undefined && findPart(part) === undefined) {
+  console.error(
+    `test:deep has no part ${part}. Give one of these numbers, or none to run them all:\n${describeParts()}`,
+  )
+  process.exit(2)
+}
 const { filter: paths } = parseCLI(['vitest', 'run', ...args], { allowUnknownOptions: true })
 const isFullSuiteRun = paths.length === 0
 // As in vitest, a path argument selects every file whose path contains it.
 const matchesPathFilter = (file: string) =>
   paths.some((path) => join(root, file).includes(path.replace(/^\.\/|:\d+$/g, '')))
-const files = isFullSuiteRun ? listTestFiles(suite) : listTestFiles().filter(matchesPathFilter)
+const files = isFullSuiteRun ? selectFilesOfPart(listTestFiles(suite), part) : listTestFiles().filter(matchesPathFilter)
 const isQuickSuite = isFullSuiteRun && suite === 'quick'
 
 const checks = isQuickSuite ? Object.entries(STATIC_CHECKS) : []
@@ -133,10 +156,17 @@ const failedChecks: TestWithReason[] = (await Promise.all(checkResults)).filter(
 // a static check failed, because the code may not compile.
 const BUILT_PROGRAM = isFullSuiteRun && failedChecks.length === 0 && !receivedSignal ? buildProgram() : ''
 const deepSuiteEnv = suite === 'deep' ? Object.assign({}, ...Object.values(DEEP_TEST_FILES), process.env) : {}
-const env = { ...deepSuiteEnv, BUILT_PROGRAM, [SUITE_VARIABLE]: isFullSuiteRun ? suite : '' }
+const env = {
+  ...deepSuiteEnv,
+  BUILT_PROGRAM,
+  [SUITE_VARIABLE]: isFullSuiteRun ? suite : '',
+  [PART_VARIABLE]: part ?? '',
+}
 const needsPeers = !isQuickSuite && files.some(needsThirdPartyPrograms)
 const peersReady = needsPeers ? installThirdPartyPrograms((line) => console.error(line)) : Promise.resolve()
-const testResults = await (isFullSuiteRun ? runWholeSuite : runSomeFiles)(args, env, peersReady)
+const testResults = await (isFullSuiteRun
+  ? runWholeSuite(files, args, env, peersReady)
+  : runSomeFiles(args, env, peersReady))
 const summary = mergeSummaries([
   { passed: checks.length - failedChecks.length, failed: failedChecks, skipped: [], files: [] },
   ...testResults,

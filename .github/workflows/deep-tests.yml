@@ -15,7 +15,13 @@ concurrency:
 jobs:
   tests:
     runs-on: ubuntu-24.04
-    timeout-minutes: 360
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15]
+    env:
+      PART: ${{ matrix.part }}
     # tests.yml explains these settings.
     container:
       image: node:24-bookworm
@@ -37,10 +43,10 @@ jobs:
           sparse-checkout: tests/fixtures
           path: .cache/python-kasa
           persist-credentials: false
-      - run: npm run test:deep
+      - run: npm run test:deep -- "$PART"
         if: github.ref_type == 'tag'
       # A release must be repeatable, so only the other runs look for new faults.
-      - run: npm run test:deep
+      - run: npm run test:deep -- "$PART"
         if: github.ref_type != 'tag'
         env:
           PAIR_FAULTS: '1000'

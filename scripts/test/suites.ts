@@ -77,6 +77,7 @@ const DEEP_ONLY_TEST_PATTERNS = [
   'test/sim/problems/{newest-message,properties,wording}.test.ts',
   'test/sim/together/open-faults/{presence,starting-hosts}.test.ts',
   'test/sim/{nights,cluster/nights,alerts/months,alerts/crowd}.test.ts',
+  'test/sim/together/sites/pairs/longer.test.ts',
   'test/sim/together/*/{changing-year,month,nights,scrambled,stuck-shutdown}.test.ts',
   // These are about reports, predictions, the wording or grouping of messages, and needless ones.
   'test/sim/problems/disks.test.ts',

@@ -3,6 +3,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
+import { DEEP_PARTS, PART_VARIABLE, selectFilesOfPart } from '../../scripts/test/deep-parts.ts'
 import {
   DEEP_TEST_FILES,
   listTestFiles,
@@ -11,6 +12,7 @@ import {
   SUITE_VARIABLE,
   selectForSuite,
 } from '../../scripts/test/suites.ts'
+import { selectPart } from '../support/sampling.ts'
 
 const root = join(import.meta.dirname, '../..')
 
@@ -34,6 +36,34 @@ test('the deep suite runs every file of which the system suite plays only a samp
   const sampled = listTestFiles().filter((file) => /\/sampling\.ts'$/m.test(readFileSync(join(root, file), 'utf8')))
   expect(sampled).not.toEqual([])
   expect(listTestFiles('deep')).toEqual(expect.arrayContaining(sampled))
+})
+
+test('the parts of the deep suite run each of its files once, or divide the rows of that file', () => {
+  const files = listTestFiles('deep')
+  const parts = DEEP_PARTS.map((part, index) => ({ ...part, files: selectFilesOfPart(files, `${index + 1}`) }))
+  expect(parts.filter((part) => part.files.length === 0)).toEqual([])
+  expect(parts.flatMap((part) => (part.index === 0 ? part.files : [])).sort()).toEqual(files)
+  for (const file of parts.flatMap((part) => (part.partCount > 1 ? part.files : [])))
+    expect(readFileSync(join(root, file), 'utf8')).toContain('selectPart(')
+})
+
+test.for([
+  ['1', [1, 4]],
+  ['2', [2]],
+  ['3', [3]],
+  ['7', [1, 2, 3, 4]],
+  ['', [1, 2, 3, 4]],
+] as const)('part "%s" of the deep suite runs the rows %j of a shared file', ([part, rows], context) => {
+  vi.stubEnv(PART_VARIABLE, part)
+  context.onTestFinished(() => void vi.unstubAllEnvs())
+  expect(selectPart([1, 2, 3, 4])).toEqual(rows)
+})
+
+test('a number that is no part of the deep suite is refused with the list of parts', () => {
+  const { status, stderr } = spawnSync(process.execPath, [join(root, 'scripts/test.ts'), 'deep', '99'], {
+    encoding: 'utf8',
+  })
+  expect([status, stderr]).toEqual([2, expect.stringContaining('  4  random nights, 1 of 3')])
 })
 
 test('a file needs test peers if it, or test code that it imports, looks for one', () => {

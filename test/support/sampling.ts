@@ -1,4 +1,5 @@
 import { test } from 'vitest'
+import { findPart, PART_VARIABLE } from '../../scripts/test/deep-parts.ts'
 import { SUITE_VARIABLE } from '../../scripts/test/suites.ts'
 
 // Only a whole run of `test:system` leaves tests out. `test:deep` runs every file that imports this module.
@@ -10,6 +11,12 @@ export function sample<Row>(
   isKept = (_row: Row, index: number) => index % 4 === 0,
 ): readonly Row[] {
   return IS_SAMPLED ? rows.filter(isKept) : rows
+}
+
+/** Returns the rows of the part of `test:deep` that is running, for a file that several parts share. */
+export function selectPart<Row>(rows: readonly Row[]): readonly Row[] {
+  const { index = 0, partCount = 1 } = findPart(process.env[PART_VARIABLE]) ?? {}
+  return rows.filter((_, position) => position % partCount === index)
 }
 
 const ignore = () => {}

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { beforeAll, expect, test } from 'vitest'
-import { sample } from '../../../support/sampling.ts'
+import { sample, selectPart } from '../../../support/sampling.ts'
 import { describeNewFinding, isNew } from './check.ts'
 import { describeFinding } from './findings.ts'
 import type { Night } from './night.ts'
@@ -17,7 +17,7 @@ function drawSeedRange(count: number): string {
 
 /** `SITE_SEEDS=100-120` or `SITE_SEEDS=7,31-33` selects other seeds, and `SITE_SEEDS=random` draws 300 new ones. */
 const CHOSEN = process.env.SITE_SEEDS === 'random' ? drawSeedRange(300) : process.env.SITE_SEEDS
-const SEEDS = sample(parseSeeds('SITE_SEEDS', CHOSEN ?? '10-24'))
+const SEEDS = selectPart(sample(parseSeeds('SITE_SEEDS', CHOSEN ?? '10-24')))
 /** This allows for shrinking every story. */
 const TIMEOUT_PER_NIGHT_MS = 600_000
 

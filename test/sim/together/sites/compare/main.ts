@@ -3,6 +3,7 @@ import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { missingRelease, unpackRelease } from '../../../../released/unpack.ts'
+import { FIRST_GUEST_SEED } from '../pairs/stories.ts'
 import { Player, ROOT } from '../player.ts'
 import { parseSeeds } from '../seeds.ts'
 import { drawStory, FIRST_COMMON_SEED, type Story } from '../story.ts'
@@ -13,7 +14,7 @@ import { varyAlertSettings } from './variants.ts'
 // `npm run compare` plays the same nights with this source and with that of a commit. docs/internals/testing.md explains
 // the list.
 const USAGE = 'Usage: npm run compare -- COMMIT [--seeds 7,100-120 | --story JSON | --story FILE] [--exact] [--diaries]'
-const DEFAULT_SEEDS = `${FIRST_COMMON_SEED}-${FIRST_COMMON_SEED + 59}`
+const DEFAULT_SEEDS = `${FIRST_COMMON_SEED}-${FIRST_COMMON_SEED + 59},${FIRST_GUEST_SEED}-${FIRST_GUEST_SEED + 29}`
 const OPTIONS = {
   seeds: { type: 'string' },
   story: { type: 'string' },

@@ -38,7 +38,7 @@ export function readNote({ title, details, isEnding }: Note, guest: Named): Stat
   return line === undefined ? undefined : readSentence(line, isEnding)
 }
 
-export function readSentence(sentence: string, isEnding: boolean): Statement {
+function readSentence(sentence: string, isEnding: boolean): Statement {
   const thing = findThing(sentence)
   if (/was removed|no longer watched/.test(sentence)) return { thing, says: 'gone' }
   if (/stopped on purpose|is (?:now )?stopped|was stopped|was shut down/.test(sentence))
