@@ -85,7 +85,7 @@ test.each([
   const system = getGuestSystem(site.cluster.guests[0])
   system.haltReason = 'blocked'
   const upid = site.call('POST', `qemu/100/status/${action}`)
-  site.pass(8)
+  site.pass(9)
   expect(site.log(upid)).toEqual([`TASK ERROR: ${error}`])
   site.pass(100)
   expect([site.running(), system.bootCount]).toEqual([[100], 0])

@@ -11,8 +11,8 @@ import type { Cluster, Guest, GuestReboot, Node, Task } from './types.ts'
 // This file follows `vm_reboot` in PVE/QemuServer.pm and PVE/LXC.pm, and `cleanup` in PVE/CLI/qm.pm.
 
 const DEFAULT_TIMEOUT_MS = 60_000
-/** Proxmox VE 9.2 gives up this soon if neither the agent nor the monitor of a VM responds. */
-const BLOCKED_MONITOR_FAILURE = { forMs: 8_000, finalStatus: 'VM quit/powerdown failed' }
+/** Proxmox VE 9.2 gives up after eight to nine seconds if neither the agent nor the monitor of a VM responds. */
+const BLOCKED_MONITOR_FAILURE = { forMs: 8_500, finalStatus: 'VM quit/powerdown failed' }
 
 /** Reboots a running guest as the API does. A failure is reported only in the returned task. */
 export function requestGuestReboot(
