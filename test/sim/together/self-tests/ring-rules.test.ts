@@ -81,6 +81,28 @@ describe('a ring is due', () => {
     expect((await bench.pass(2)).includes('not rung: wiki')).toBe(isMissed)
   })
 
+  test('a ring about another guest does not count', async () => {
+    const { act, post, pass } = openBench()
+    act('fault', STOP_WIKI)
+    post({ title: 'webshop (100) is down' })
+    expect(await pass(21)).toContain('not rung: wiki')
+  })
+
+  test('an application gets no more time because its guest keeps rebooting', async () => {
+    const { play, pass } = openBench({ application: { guest: 'wiki', restart: false } })
+    play([0, 'guest loops', 'wiki', 6])
+    expect(await pass(30)).not.toContain('not rung: wiki')
+    expect(await pass(2)).toContain('not rung: wiki')
+  })
+
+  test('a ring is due three minutes after the end of a long mute', async () => {
+    const { site, chronicle, act, pass } = openBench()
+    chronicle.guests.noteMute(site.cluster.guests[2], 60 * MINUTE_MS)
+    act('fault', STOP_WIKI)
+    expect(await pass(62)).not.toContain('not rung: wiki')
+    expect(await pass(2)).toContain('not rung: wiki')
+  })
+
   test('an earlier ring counts until its problem is resolved', async () => {
     const { act, post, pass } = openBench()
     post()
