@@ -42,6 +42,7 @@ export class Phone {
     }))
   }
 
+  /** This repeats the product's `isRinging`, because `compare` loads this file with releases that lack it. */
   get rings() {
     return this.posts.filter(
       ({ severity, status, isSilent }) => isCriticalOrWorse(severity) && status !== 'resolved' && !isSilent,

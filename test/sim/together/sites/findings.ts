@@ -39,7 +39,7 @@ export const RULES = {
   'internal error': 0,
 } as const
 
-/** What the judge can find about a guest, by the number of the promise that it breaks. Promise 1 is a part of rule 9. */
+/** Each kind of finding about a guest has the number of the promise that it breaks. Promise 1 is a part of rule 9. */
 export const PROMISES = {
   'rang while working': 2,
   'rang for a stop': 3,

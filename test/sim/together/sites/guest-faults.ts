@@ -1,9 +1,9 @@
-import { findOwnFailure } from '../../../../src/lab/world/cluster/applications.ts'
 import { haltGuest } from '../../../../src/lab/world/cluster/guest-shutdown.ts'
 import { getGuestSystem, hangGuest, resetGuest } from '../../../../src/lab/world/cluster/guest-system.ts'
 import { isGuestServing } from '../../../../src/lab/world/cluster/serving.ts'
 import type { Action, Guest } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
+import { hasDeadApplication } from './applications.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Episode } from './episodes.ts'
 
@@ -63,7 +63,7 @@ export class GuestFaults {
 
   /** An application that has died meanwhile does not return. */
   async #takeApplicationAway(guest: Guest, forMs: number): Promise<boolean> {
-    if (guest.applications.some((each) => findOwnFailure(guest, each)) || !this.#breakApplication(guest)) return false
+    if (hasDeadApplication(guest) || !this.#breakApplication(guest)) return false
     const fault = guest.applications[0]?.fault
     await this.#site.sleep(forMs)
     if (guest.applications[0]?.fault === fault) this.#act({ kind: 'application-revive', guest: guest.name })

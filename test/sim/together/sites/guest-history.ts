@@ -1,6 +1,6 @@
 import { MINUTE_MS } from '../site.ts'
 
-// What the world has recorded about a guest in one night, and the questions that the promises ask about it.
+// This file describes the history of a guest in one night, and answers the questions that the promises ask about it.
 
 export type Period = { readonly fromMs: number; readonly toMs: number }
 

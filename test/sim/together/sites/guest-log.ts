@@ -21,8 +21,6 @@ type Entry = {
   startedMs: number
   isOwnersStartExpected: boolean
   pressedAtMs: number
-  /** The last time at which the watchdog asked Proxmox to start, reboot, reset or resume the guest. */
-  requestedAtMs: number
 }
 
 /** Records what each guest does, and what its owner and the watchdog do to it. It sees only the world. */
@@ -61,7 +59,6 @@ export class GuestLog {
     for (const guest of cluster.guests) {
       if (!change.includes(`/${guest.vmid}/status/re`) && !isStartedBy(change, guest)) continue
       const entry = this.#entryOf(guest)
-      entry.requestedAtMs = time.nowMs
       entry.starts.push({ atMs: time.nowMs, by: this.isPressed(guest) ? 'press' : 'watchdog' })
     }
   }
@@ -125,7 +122,6 @@ export class GuestLog {
       startedMs: guest.sinceMs,
       isOwnersStartExpected: false,
       pressedAtMs: Number.NEGATIVE_INFINITY,
-      requestedAtMs: Number.NEGATIVE_INFINITY,
     }
     this.#entries.set(guest, entry)
     return entry
@@ -182,6 +178,7 @@ export class GuestLog {
     const isOrdered = entry.isOwnersStartExpected || chronicle.stoppedGuests.get(guest)?.isThroughProxmox
     if (isOrdered || chronicle.absenceOf(node)?.by === 'owner') return 'owner'
     const isRequested = condition === 'boots' || guest.reboot !== undefined || guest.startsAtMs !== undefined
-    return isRequested && time.nowMs - entry.requestedAtMs <= ORDER_MS ? 'watchdog' : 'fault'
+    const requestedAtMs = entry.starts.findLast(({ by }) => by !== 'owner')?.atMs ?? Number.NEGATIVE_INFINITY
+    return isRequested && time.nowMs - requestedAtMs <= ORDER_MS ? 'watchdog' : 'fault'
   }
 }

@@ -7,7 +7,7 @@ import { createSocketApp } from '../../../../../src/http/apps.ts'
 import { createOverviewBuilder } from '../../../../../src/http/page/overview.ts'
 import type { Site } from '../../site.ts'
 
-/** What an owner reads at one moment, apart from the posts. */
+/** An owner can read these at one moment, apart from the posts. */
 export type Faces = {
   readonly atMs: number
   readonly page: {
@@ -15,7 +15,7 @@ export type Faces = {
     /** The headline and the title of each problem. */
     readonly titles: readonly string[]
   }
-  /** What `status` prints above its table of hosts. */
+  /** `status` prints this above its table of hosts. */
   readonly status: string
   /** The rows that `guests` prints. */
   readonly guests: readonly string[]

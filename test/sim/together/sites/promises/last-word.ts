@@ -2,7 +2,7 @@ import { MINUTE_MS } from '../../site.ts'
 import { contains, lengthOf, listOutages, listWorkingPhases, overlapsAny, type Phase } from '../guest-history.ts'
 import { LAG_MS } from '../statement-rules.ts'
 import { names, readNote, type Statement, worksIn } from './reading.ts'
-import type { Breach, Note, Reader } from './record.ts'
+import { type Breach, IN_FLIGHT_MS, type Note, type Reader } from './record.ts'
 
 // Promise 6: the last word is true.
 
@@ -13,8 +13,6 @@ const FLAPPING = [
   { count: 2, withinMs: 20 * MINUTE_MS },
   { count: 3, withinMs: 60 * MINUTE_MS },
 ]
-/** A post may have been on its way when its guest was muted. */
-const IN_FLIGHT_MS = MINUTE_MS
 const LONGEST_SILENCE_MS = 35 * MINUTE_MS
 
 export const listFalseWords = (reader: Reader): Breach[] => [

@@ -1,6 +1,10 @@
+import { MINUTE_MS } from '../../site.ts'
 import type { Finding } from '../findings.ts'
 import type { GuestHistory, Period } from '../guest-history.ts'
 import type { Faces } from './faces.ts'
+
+/** A post that leaves this soon after a change may have been decided before it. */
+export const IN_FLIGHT_MS = MINUTE_MS
 
 /** A post or an edit, as the owner reads it. */
 export type Note = {
@@ -32,5 +36,5 @@ export type GuestRecord = {
 
 export type Breach = Pick<Finding, 'kind' | 'subject' | 'sentence' | 'atMs'>
 
-/** What the reader of one channel has been sent, for the promises about one guest. */
+/** A reader follows one guest on one channel. */
 export type Reader = { readonly record: GuestRecord; readonly guest: GuestHistory; readonly notes: readonly Note[] }

@@ -14,12 +14,10 @@ import {
 } from '../guest-history.ts'
 import { LAG_MS } from '../statement-rules.ts'
 import { findThing, names, worksIn } from './reading.ts'
-import type { Breach, GuestRecord, Note } from './record.ts'
+import { type Breach, type GuestRecord, IN_FLIGHT_MS, type Note } from './record.ts'
 
 // Promises 2 to 5 say when a guest must not ring.
 
-/** A ring that leaves this soon after a change may have been decided before it. */
-const IN_FLIGHT_MS = MINUTE_MS
 /** Every post waits about this long for further alerts. */
 const GROUP_WAIT_MS = 15_000
 const RECENT_CONSOLE_MS = 60 * MINUTE_MS
