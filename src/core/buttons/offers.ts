@@ -1,10 +1,8 @@
-import { isAlert } from '../alert-catalog/names.ts'
+import { findReportedCondition } from '../alert-catalog/guest-conditions.ts'
 import type { Incident } from '../alert-catalog/types.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
 import { chooseGuestRemedy, isCancellable } from '../guests/remedies.ts'
-import { reportsStoppedGuest } from '../problems/down/guest-alerts.ts'
 import { findCheckContext, listAlertGuests } from '../problems/down/site.ts'
-import { isApplicationAlert } from '../problems/grouping/correlation-rules.ts'
 import type { Site } from '../problems/types.ts'
 import { isUsedUpBy, type KeyRecord, type Offer, type Remedy } from './keys.ts'
 
@@ -71,8 +69,7 @@ function offerRemedy({ site, incidents, keys, mayOffer }: OfferContext): Offer |
 }
 
 function reportsGuestFailure({ source, labels: { alertname } }: Incident): boolean {
-  if (source !== 'own') return false
-  return reportsStoppedGuest(alertname) || isApplicationAlert(alertname) || isAlert(alertname, 'ProxmoxGuestHung')
+  return source === 'own' && findReportedCondition(alertname) !== undefined
 }
 
 export function toIdentity(guest: Pick<GuestModel, 'configuredName' | 'uuid' | 'macs' | 'createdS'>): string {

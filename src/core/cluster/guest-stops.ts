@@ -1,5 +1,5 @@
-import { toRecordKey } from '../alert-catalog/names.ts'
 import { activeUpdateRun, currentHost } from '../queries/active-update.ts'
+import { isReportedDown } from '../queries/guest-reports.ts'
 import { isGuestPending } from '../queries/plan-progress.ts'
 import { activePowerOutage } from '../queries/supply.ts'
 import type { LastReboots, RebootCause } from '../reboots/types.ts'
@@ -126,10 +126,7 @@ export function findFailureS(guest: GuestModel, history: GuestHistory, evidence:
   if (isLoss(stop)) return Math.max(stop.atS, bootedS)
   if (stop?.cause === 'person' || stop?.cause === 'update') return undefined
   // The owner has been told that the guest is down, and must not get an all-clear for a boot that sticks.
-  const isReported = (['PveGuestDown', 'PveGuestStopped'] as const).some(
-    (name) => state.alerts[toRecordKey(name, `${model.cluster}/${guest.id}`)]?.state === 'firing',
-  )
-  if (stop?.cause === 'unknown' && isReported) return nowS
+  if (stop?.cause === 'unknown' && isReportedDown(state, `${model.cluster}/${guest.id}`, ['stopped'])) return nowS
   if (history.node !== guest.node) return hasNodeFailed(history.node, seenS, evidence) ? nowS : undefined
   if (seenS < bootedS) {
     const known: GuestStop = stop ?? { cause: 'unknown', atS: nowS }

@@ -1,8 +1,8 @@
-import type { AlertNames } from '../../alert-catalog/names.ts'
 import { describeStop } from '../../cluster/guest-stops.ts'
 import type { EventCode } from '../../codes.ts'
 import { formatGuestName, formatShortList } from '../../format.ts'
 import { isSignAwaited } from '../../guests/life-signs.ts'
+import { isReportedDown } from '../../queries/guest-reports.ts'
 import { type GuestRepair, getLostS } from '../../state/features/guest-repairs.ts'
 import { findEventHost } from '../../state/node-hosts.ts'
 import type { State } from '../../state/types.ts'
@@ -15,14 +15,6 @@ const SAME_FAILURE_S = 5 * MINUTE_S
 /** The notice waits for this many attempts at each guest, which take about three minutes. */
 const AWAITED_ATTEMPTS = 3
 const SETBACK_EVENTS: readonly EventCode[] = ['guest-start-failed', 'guest-not-started']
-/** The end of one of these alerts already says that its guest is back. */
-const GUEST_ALERTS: AlertNames = [
-  'PveGuestDown',
-  'PveGuestLeftDown',
-  'PveGuestFrozen',
-  'PveGuestOomKilled',
-  'PveHaError',
-]
 
 /** Returns one notice for all the guests of a failure, once the last of them has had its turn. */
 export function findRepairNotices({ draft, state, previousState }: AlertContext): Notice[] {
@@ -53,8 +45,9 @@ function isAwaitingTurn(repair: GuestRepair | undefined): boolean {
   return attempts + Number(hasFailed) <= AWAITED_ATTEMPTS
 }
 
-function hasFiringAlert({ alerts }: State, { cluster, guest }: GuestRepair): boolean {
-  return GUEST_ALERTS.some((name) => alerts[`${name}/${cluster}/${guest}`]?.state === 'firing')
+/** The end of such an alert already says that its guest is back. */
+function hasFiringAlert(state: State, { cluster, guest }: GuestRepair): boolean {
+  return isReportedDown(state, `${cluster}/${guest}`)
 }
 
 function describeRepairs(state: State, repairs: readonly GuestRepair[]): string {

@@ -1,4 +1,5 @@
-import { type AlertNames, isAlert } from '../../alert-catalog/names.ts'
+import { findReportedCondition, reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
+import { isAlert } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
 import { awaitsSignOfLife, findWaitStartMs } from '../../checks/guests/guest-stuck.ts'
@@ -15,18 +16,6 @@ import { findAlertGuest, findCheckContext, listAlertGuests } from './site.ts'
 
 // An alert says that a guest has stopped. This file finds out who stopped it, and whether anything will start it.
 
-export const GUEST_DOWN_ALERTS: AlertNames = [
-  'PveGuestDown',
-  'PveGuestLeftDown',
-  'PveGuestFrozen',
-  'PveGuestStuck',
-  'PveHaError',
-]
-
-export function reportsStoppedGuest(name: string | undefined): boolean {
-  return isAlert(name, 'PveGuestOomKilled', 'PveGuestNotStarted', ...GUEST_DOWN_ALERTS)
-}
-
 type GuestStanding = Pick<ProblemAlert, 'guestState' | 'downMs' | 'isHeldUp' | 'isBooting'>
 
 /** With one of these holds, a guest only waits for its turn. */
@@ -37,7 +26,8 @@ export function assessGuestAlert(site: Site, labels: Labels, startsMs: number): 
   const { alertname, cluster } = labels
   if (isAboutSleep(site, labels)) return { guestState: 'intended' }
   const isKill = isAlert(alertname, 'PveGuestOomKilled')
-  const context = reportsStoppedGuest(alertname) ? findCheckContext(site, cluster) : undefined
+  if (findReportedCondition(alertname) === 'hung') return {}
+  const context = reportsGuestDown(alertname) ? findCheckContext(site, cluster) : undefined
   if (context === undefined) return {}
   const standings = listAlertGuests(site, labels).map((guest) =>
     isKill ? assessKill(site, guest, context, startsMs) : assessGuest(site, guest, context),

@@ -1,3 +1,4 @@
+import { reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
 import { awaitsSignOfLife, isSilentWhenAsked, isWaitPaused, measurePausesMs } from '../../checks/guests/guest-stuck.ts'
 import { wasRunningOn } from '../../cluster/guest-runs.ts'
@@ -10,7 +11,7 @@ import { activePowerOutage } from '../../queries/supply.ts'
 import { nodeToHostName } from '../../state/node-hosts.ts'
 import { guestKey } from '../../ups/guests/progress.ts'
 import type { ProblemAlert, Site } from '../types.ts'
-import { assessGuest, reportsStoppedGuest } from './guest-alerts.ts'
+import { assessGuest } from './guest-alerts.ts'
 import { isBeingWorkedOn, isNodeDead } from './hosts.ts'
 import { findCheckContext, listAlertGuests } from './site.ts'
 import type { DownIndex, DownRecord, Observation } from './types.ts'
@@ -69,7 +70,7 @@ export function observeGuests(
 
 function indexReports(site: Site, alerts: readonly ProblemAlert[]): ReadonlyMap<string, readonly ProblemAlert[]> {
   const reports = new Map<string, ProblemAlert[]>()
-  for (const alert of alerts.filter(({ name, isPending }) => reportsStoppedGuest(name) && !isPending)) {
+  for (const alert of alerts.filter(({ name, isPending }) => reportsGuestDown(name) && !isPending)) {
     for (const { id } of listAlertGuests(site, alert.labels)) {
       const key = toGuestRecordKey(alert.labels.cluster, id)
       reports.set(key, [...(reports.get(key) ?? []), alert])

@@ -1,6 +1,6 @@
+import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import type { ProblemAlert } from '../types.ts'
-import { isApplicationAlert } from './correlation-rules.ts'
 import type { PlainCause, ProblemContext } from './types.ts'
 
 const RESTARTING = 'The guest is being restarted. You are needed only if that does not help within ten minutes.'

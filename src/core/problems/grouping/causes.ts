@@ -1,3 +1,4 @@
+import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import { isAlert } from '../../alert-catalog/names.ts'
 import { severityRank } from '../../alert-catalog/severity.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
@@ -26,7 +27,6 @@ import {
   type CauseSelector,
   canCauseOtherAlerts,
   findCorrelationRule,
-  isApplicationAlert,
   matchesAlertSelector,
   type SharedSubject,
 } from './correlation-rules.ts'

@@ -131,9 +131,6 @@ const DEAD_APPLICATIONS: CorrelationRule['together'] = {
   over: (names) => `The applications in ${formatNameList(names)} are no longer reported as down`,
 }
 
-export const isApplicationAlert = (name: string | undefined) =>
-  findCorrelationRule(name)?.together === DEAD_APPLICATIONS
-
 /** Returns the rule of a notice that is one line for all nodes. Only the first node triggers a notification. */
 function standingNotice(predicate: string, over: EndTitle): CorrelationRule {
   const title = (_: number, nodes: readonly string[]) => `${formatNameList(nodes)} ${predicate}`

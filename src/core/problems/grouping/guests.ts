@@ -10,6 +10,7 @@ import { formatGuestName, stripFinalPeriod } from '../../format.ts'
 import { type Failover, isUnrecoverable, predictFailover } from '../../placement/failover.ts'
 import { buildFailoverContext } from '../../placement/failover-context.ts'
 import { findPresence } from '../../power/presence/presence.ts'
+import { isReportedDown } from '../../queries/guest-reports.ts'
 import type { RepairOutlook } from '../../state/features/guest-repairs.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
@@ -102,15 +103,13 @@ export function describeMissingGuests(site: ProblemContext, outage: Outage) {
   const isWanted = ({ guest, context }: GuestFate) =>
     !isSilenced(guest) && context.evidence.guestRuns?.[guest.id]?.stop?.cause !== 'person'
   const missing = listGuestFates(site, outage).filter((fate) => fate.isMissing && isWanted(fate))
-  return { effects: describeGuestFates(missing), isWaiting: missing.some(isAwaited) }
+  return { effects: describeGuestFates(missing), isWaiting: missing.some((fate) => isAwaited(site, fate)) }
 }
 
 /** Reports whether the problem of its host must follow a missing guest. One that nothing will start is left to its alert. */
-function isAwaited({ guest, context, outlook }: GuestFate): boolean {
+function isAwaited({ state }: ProblemContext, { guest, key, context, outlook }: GuestFate): boolean {
   if (outlook?.kind === 'expected' || awaitsGatedStart(guest, context)) return true
-  const names = ['PveGuestDown', 'PveHaError', 'PveGuestStuck', 'PveGuestFrozen'] as const
-  const alerts = names.flatMap((name) => context.open(name))
-  return !isLeftDown(guest, context) && !alerts.some(({ subject, firing }) => subject === guest.id && firing)
+  return !isLeftDown(guest, context) && !isReportedDown(state, key)
 }
 
 /** Returns one line for each fate, such as `db (101) and web (102) are down until HA moves them`. */

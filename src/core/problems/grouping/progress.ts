@@ -1,9 +1,10 @@
+import { reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import { isAlert } from '../../alert-catalog/names.ts'
 import { isAlive } from '../../power/presence/presence.ts'
 import { measureSinceMs } from '../../queries/clock-step.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import { MINUTE_MS } from '../../time.ts'
-import { findGuestsDownMs, reportsStoppedGuest } from '../down/guest-alerts.ts'
+import { findGuestsDownMs } from '../down/guest-alerts.ts'
 import { toGuestRecordKey } from '../down/guests.ts'
 import type { DownRecord } from '../down/types.ts'
 import type { ProblemAlert } from '../types.ts'
@@ -46,7 +47,7 @@ export function placeAlert(
   }
   const isAlwaysLate = role === 'step' || alert.name === 'WatchdogUplinkDown'
   // A guest that nothing will start outlasts the failure, so it gets a problem of its own at once.
-  const mayPass = reportsStoppedGuest(alert.name) ? alert.guestState === 'returning' : opens !== 'host'
+  const mayPass = reportsGuestDown(alert.name) ? alert.guestState === 'returning' : opens !== 'host'
   const stored = openRecords.filter((record) => isAlwaysLate || (mayPass && isFailureRecent(site, record)))
   const placement = assignAlertToCause(site, alert, causes)
   if (placement !== undefined && placement.cause.labels === undefined) return placement

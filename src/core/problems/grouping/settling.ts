@@ -2,7 +2,7 @@ import { awaitsSignOfLife, isWaitPaused } from '../../checks/guests/guest-stuck.
 import { isSurelyRunning } from '../../cluster/guest-runs.ts'
 import { shouldRun } from '../../cluster/guest-state.ts'
 import { measureSinceMs } from '../../queries/clock-step.ts'
-import { GUEST_DOWN_ALERTS } from '../down/guest-alerts.ts'
+import { isReportedDown } from '../../queries/guest-reports.ts'
 import { isOverdue, PATIENCE_MS } from '../down/records.ts'
 import { findClusterModel } from '../down/site.ts'
 import type { DownRecord } from '../down/types.ts'
@@ -49,9 +49,7 @@ export function isAwaitingGuests(
   if (fates.some(({ guest, context }) => awaitsSignOfLife(guest, context))) return true
   if (cause.downMs !== undefined && waitedMs < PATIENCE_MS && !down.some(isLate)) return true
   // A guest without an alert is named only by the summary, which must then not wait for its repair.
-  const mayWait = ({ key }: GuestFate) =>
-    waitedMs < GUEST_START_MS ||
-    GUEST_DOWN_ALERTS.some((name) => site.state.alerts[`${name}/${key}`]?.state === 'firing')
+  const mayWait = ({ key }: GuestFate) => waitedMs < GUEST_START_MS || isReportedDown(site.state, key)
   if (fates.some((fate) => fate.outlook?.kind === 'expected' && mayWait(fate))) return true
   if (waitedMs >= GUEST_START_MS) return false
   return areGuestsUnread(site, record) || fates.some(mayStart)

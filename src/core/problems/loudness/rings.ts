@@ -1,6 +1,6 @@
+import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import { isCriticalOrWorse } from '../../alert-catalog/severity.ts'
 import type { DownRecord } from '../down/types.ts'
-import { isApplicationAlert } from '../grouping/correlation-rules.ts'
 import { getFailureMs } from '../grouping/downtime.ts'
 import { findFirstOfKind, isRestatement, isUrgentRole } from '../grouping/members.ts'
 import { SAME_OUTAGE_MS } from '../grouping/outages.ts'

@@ -1,3 +1,4 @@
+import { listReportingAlerts } from '../../alert-catalog/guest-conditions.ts'
 import type { AlertNames, BuiltInAlertName } from '../../alert-catalog/names.ts'
 import { MINUTE_MS } from '../../time.ts'
 import { alertToCause, isIntendedStop } from '../grouping/causes.ts'
@@ -24,7 +25,7 @@ export type PastProblem = {
 const REPAIR_NOTICES = new Map<BuiltInAlertName | undefined, AlertNames>([
   ['ProxmoxGuestsBroughtBack', ['PveNodeRebooted', 'ProxmoxHostDown', 'PveGuestNotStarted']],
   ['ProxmoxServiceStarted', ['PveServiceDown']],
-  ['ProxmoxGuestReset', ['ProxmoxGuestHung', 'PveGuestFrozen', 'PveGuestStuck', 'ProxmoxGuestReset']],
+  ['ProxmoxGuestReset', [...listReportingAlerts(['hung', 'frozen', 'stuck']), 'ProxmoxGuestReset']],
   ['ProxmoxNetworkRescued', ['ProxmoxHostDown', 'PveNodeOffline']],
   ['ProxmoxNetworkCardReset', ['ProxmoxHostDown', 'PveNodeOffline']],
 ])
@@ -124,7 +125,7 @@ function explainsNotice(problem: PastProblem, notice: ProblemAlert): boolean {
 /** The alerts about the failures that each kind of repair ends. A guest that is lost with its host may have none. */
 const REPAIRED_ALERTS: Readonly<Record<Repair['kind'], AlertNames>> = {
   host: ['ProxmoxHostDown', 'ProxmoxHostWedged'],
-  guest: ['PveGuestDown', 'PveGuestLeftDown', 'PveGuestFrozen', 'PveGuestOomKilled', 'PveHaError'],
+  guest: listReportingAlerts(['stopped', 'frozen']),
   reset: ['ProxmoxGuestReset'],
   application: ['PveApplicationRestart'],
   service: ['ProxmoxServiceStarted'],

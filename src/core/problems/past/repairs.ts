@@ -1,3 +1,4 @@
+import { listReportingAlerts } from '../../alert-catalog/guest-conditions.ts'
 import type { AlertNames, BuiltInAlertName } from '../../alert-catalog/names.ts'
 import type { EventCode } from '../../codes.ts'
 import { isSignAwaited, isSilentSinceReset } from '../../guests/life-signs.ts'
@@ -136,8 +137,8 @@ function hasStartHelped(attempt: Attempt): boolean {
     !wasOrdered(attempt, VERDICT_MS) &&
     event.facts?.loss !== 'restart' &&
     !isFollowedByEvent(attempt, ['guest-started'], RELAPSE_MS) &&
-    !isFollowedByAlert(attempt, ['PveGuestLeftDown', 'PveGuestFrozen', 'PveHaError'], RELAPSE_MS) &&
-    !isFollowedByAlert(attempt, ['PveGuestStuck'], VERDICT_MS)
+    !isFollowedByAlert(attempt, listReportingAlerts(['stopped', 'frozen']), RELAPSE_MS) &&
+    !isFollowedByAlert(attempt, listReportingAlerts(['stuck']), VERDICT_MS)
   )
 }
 
@@ -149,7 +150,7 @@ function hasResetHelped(attempt: Attempt): boolean {
     !wasOrdered(attempt, MINUTE_MS) &&
     site.now.wallMs - event.at.wallMs >= (hasShownLife ? RELAPSE_MS : VERDICT_MS) &&
     !isFollowedByEvent(attempt, ['guest-recovering', 'guest-recovery-failed'], VERDICT_MS) &&
-    !isFollowedByAlert(attempt, ['PveGuestStuck', 'ProxmoxGuestHung'], VERDICT_MS) &&
+    !isFollowedByAlert(attempt, listReportingAlerts(['stuck', 'hung']), VERDICT_MS) &&
     findFiringAlert(attempt, 'ProxmoxGuestHung', event.at.wallMs + VERDICT_MS) === undefined
   )
 }

@@ -1,6 +1,6 @@
+import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import { capitalize, formatCount, formatList } from '../../format.ts'
 import { formatNameList, formatRoundedDuration, listGuestTitles } from '../format.ts'
-import { isApplicationAlert } from '../grouping/correlation-rules.ts'
 import { countFailuresSince } from '../grouping/downtime.ts'
 import { isOutage, type OutageCause } from '../grouping/types.ts'
 import type { ProblemAlert } from '../types.ts'

@@ -1,5 +1,5 @@
+import { reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import type { AlertNames } from '../../alert-catalog/names.ts'
-import { GUEST_DOWN_ALERTS } from '../down/guest-alerts.ts'
 import { formatPastSummary, formatRoundedDuration, mergeGuestDescriptions } from '../format.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import { countFailuresSince } from '../grouping/downtime.ts'
@@ -103,9 +103,7 @@ function listOpenConsequences(
     const { name, labels, summary } = alert
     // A summary that was held up may be sent when it is no longer known that a host was only out of reach.
     if (name === 'ProxmoxHostDown') return { sentence: `${labels.host} is not responding` }
-    return GUEST_DOWN_ALERTS.includes(name) && calledDown.includes(labels.guest ?? '')
-      ? []
-      : { sentence: summary, alert }
+    return reportsGuestDown(name) && calledDown.includes(labels.guest ?? '') ? [] : { sentence: summary, alert }
   })
 }
 
@@ -120,6 +118,6 @@ function isWorthRecalling({ alert, role }: ProblemMember, cause: Cause, namedGue
   if (LASTING_HARMS.includes(name) || rule?.opens === 'disk') return true
   if (role === 'expected') return false
   // The summary of a host accounts for its guests.
-  if (GUEST_DOWN_ALERTS.includes(name)) return cause.hosts === undefined && !namedGuests.includes(labels.guest ?? '')
+  if (reportsGuestDown(name)) return cause.hosts === undefined && !namedGuests.includes(labels.guest ?? '')
   return status === 'notice'
 }

@@ -1,7 +1,7 @@
+import { reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import type { AlertNames } from '../../alert-catalog/names.ts'
 import { highestSeverity } from '../../alert-catalog/severity.ts'
 import { MINUTE_MS, skipStep } from '../../time.ts'
-import { reportsStoppedGuest } from '../down/guest-alerts.ts'
 import { toGuestRecordKey } from '../down/guests.ts'
 import type { DownRecord } from '../down/types.ts'
 import { stripTitlePrefix } from '../format.ts'
@@ -150,7 +150,7 @@ export function isMainsNewsDue(context: MessageContext, posted: readonly string[
 
 /** Returns the keys of the alerts and the guests that a post would name now. */
 export function listNamedKeys({ cause: { effects = [] }, members, down }: Situation): readonly string[] {
-  const stopped = members.flatMap(({ alert }) => (reportsStoppedGuest(alert.name) && alert.labels.guest) || [])
+  const stopped = members.flatMap(({ alert }) => (reportsGuestDown(alert.name) && alert.labels.guest) || [])
   const reported = down.filter(({ kind, alerts }) => kind === 'guest' && alerts.length > 0).map(({ key }) => key)
   return [...members.map(toAlertKey), ...stopped, ...reported, ...effects.flatMap(({ downGuests = [] }) => downGuests)]
 }

@@ -1,6 +1,6 @@
+import { reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import { isAlert } from '../../alert-catalog/names.ts'
 import { highestSeverity } from '../../alert-catalog/severity.ts'
-import { GUEST_DOWN_ALERTS } from '../down/guest-alerts.ts'
 import { isOverdue } from '../down/records.ts'
 import { withoutAdvice } from '../grouping/alerts.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
@@ -101,8 +101,10 @@ function listDownGuests({ cluster, effects = [] }: Cause, members: readonly Prob
     ...(cluster === undefined ? [] : effects).flatMap(({ downGuests = [] }) =>
       downGuests.map((id) => `${cluster}/${id}`),
     ),
-    ...members.flatMap(({ alert: { name, labels } }) =>
-      GUEST_DOWN_ALERTS.includes(name) || name === 'ProxmoxGuestHung' ? `${labels.cluster}/${labels.guest}` : [],
+    ...members.flatMap(({ alert: { name, labels, guestState } }) =>
+      reportsGuestDown(name) && labels.guest !== undefined && guestState !== 'back'
+        ? `${labels.cluster}/${labels.guest}`
+        : [],
     ),
   ])
   return keys.size === 0 ? undefined : [...keys]

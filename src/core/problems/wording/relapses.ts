@@ -1,10 +1,10 @@
+import { isApplicationAlert, reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import type { AlertNames } from '../../alert-catalog/names.ts'
 import { capitalize } from '../../format.ts'
-import { GUEST_DOWN_ALERTS } from '../down/guest-alerts.ts'
 import { findAlertGuest, findCheckContext } from '../down/site.ts'
 import { formatNameList, formatNamesWithState, listSubjectTitles } from '../format.ts'
 import { listCurrentAlerts } from '../grouping/alerts.ts'
-import { findCorrelationRule, isApplicationAlert } from '../grouping/correlation-rules.ts'
+import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import type { ProblemRecord } from '../grouping/record.ts'
 import type { ProblemContext, ProblemMember } from '../grouping/types.ts'
 import type { ProblemAlert } from '../types.ts'
@@ -12,7 +12,6 @@ import type { ProblemAlert } from '../types.ts'
 // An all-clear can leave long after one of its subjects came back. This file keeps it from naming one that is down again.
 
 const HOST_ALERTS: AlertNames = ['ProxmoxHostDown', 'ProxmoxHostWedged']
-const GUEST_ALERTS: AlertNames = [...GUEST_DOWN_ALERTS, 'ProxmoxGuestHung', 'PveGuestStopped']
 
 type Story<Member> = { readonly record: ProblemRecord; readonly members: readonly Member[] }
 
@@ -58,12 +57,10 @@ function isDownAgain(site: ProblemContext, alert: ProblemAlert, current: readonl
   const later = current.filter(({ startsMs, guestState }) => startsMs >= endsMs && guestState !== 'intended')
   if (HOST_ALERTS.includes(name))
     return later.some((other) => HOST_ALERTS.includes(other.name) && other.labels.host === labels.host)
-  if (!GUEST_ALERTS.includes(name) && !isApplicationAlert(name)) return false
+  if (!reportsGuestDown(name) && !isApplicationAlert(name)) return false
   const isGuestDown = later.some(
     (other) =>
-      GUEST_ALERTS.includes(other.name) &&
-      other.labels.cluster === labels.cluster &&
-      other.labels.guest === labels.guest,
+      reportsGuestDown(other.name) && other.labels.cluster === labels.cluster && other.labels.guest === labels.guest,
   )
   return isGuestDown || (isApplicationAlert(name) && isApplicationFailing(site, alert))
 }

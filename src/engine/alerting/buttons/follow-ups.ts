@@ -1,3 +1,4 @@
+import { reportsGuestDown } from '../../../core/alert-catalog/guest-conditions.ts'
 import { isCriticalOrWorse } from '../../../core/alert-catalog/severity.ts'
 import type { Incident } from '../../../core/alert-catalog/types.ts'
 import type { FollowUp } from '../../../core/alerts/delivery/events.ts'
@@ -5,7 +6,6 @@ import { acknowledgeIncident, markNotified } from '../../../core/alerts/incident
 import { type KeyRecord, sharesIncident } from '../../../core/buttons/keys.ts'
 import { ORDERED_BOOT_MS } from '../../../core/guests/recover.ts'
 import { findRestartStage } from '../../../core/guests/remedies.ts'
-import { reportsStoppedGuest } from '../../../core/problems/down/guest-alerts.ts'
 import { findLingeringAlerts, toProblemAlert } from '../../../core/problems/grouping/alerts.ts'
 import { getChannelRecord } from '../../../core/problems/grouping/record.ts'
 import { HOUR_MS, MINUTE_MS } from '../../../core/time.ts'
@@ -50,10 +50,10 @@ function extendAcknowledgement(tx: AlertTransaction, { offer }: KeyRecord): void
 
 function listLaterStopAlerts(tx: AlertTransaction, incident: Incident): readonly Incident[] {
   const { alertname, cluster, guest } = incident.labels
-  if (!reportsStoppedGuest(alertname) || guest === undefined) return []
+  if (!reportsGuestDown(alertname) || guest === undefined) return []
   return listFiring(tx, listRelatedIncidentIds(tx, incident)).filter(
     ({ id, labels }) =>
-      id > incident.id && reportsStoppedGuest(labels.alertname) && labels.cluster === cluster && labels.guest === guest,
+      id > incident.id && reportsGuestDown(labels.alertname) && labels.cluster === cluster && labels.guest === guest,
   )
 }
 

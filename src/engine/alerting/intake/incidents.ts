@@ -1,3 +1,4 @@
+import { isApplicationAlert } from '../../../core/alert-catalog/guest-conditions.ts'
 import type { AlertUpdate, Incident } from '../../../core/alert-catalog/types.ts'
 import { countsAsDelivered } from '../../../core/alerts/delivery/escalation.ts'
 import {
@@ -16,7 +17,6 @@ import {
 import { isDeferredByQuietHours, selectReceivers } from '../../../core/alerts/routing/routing.ts'
 import { CHECK_ALERTS } from '../../../core/checks/catalog.ts'
 import { isAboutSleep } from '../../../core/problems/down/guest-alerts.ts'
-import { isApplicationAlert } from '../../../core/problems/grouping/correlation-rules.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
 import { queueEventForReceivers, quietHoursEndMs } from '../grouping/groups.ts'
 import { reviewIncidentNotifications } from '../grouping/notifications.ts'

@@ -1,9 +1,9 @@
+import { reportsGuestDown } from '../../../core/alert-catalog/guest-conditions.ts'
 import { isAlert } from '../../../core/alert-catalog/names.ts'
 import { isCriticalOrWorse } from '../../../core/alert-catalog/severity.ts'
 import type { AlertEvent, AlertSeverity, Incident } from '../../../core/alert-catalog/types.ts'
 import { findFollowUp, hasTag } from '../../../core/alerts/delivery/events.ts'
 import { isDeferredByQuietHours, selectReceivers } from '../../../core/alerts/routing/routing.ts'
-import { reportsStoppedGuest } from '../../../core/problems/down/guest-alerts.ts'
 import { formatUtcTime } from '../../../core/problems/dry-run.ts'
 import { findLingeringAlerts, indexFlappingAlerts, toProblemAlert } from '../../../core/problems/grouping/alerts.ts'
 import { mayBeLastMessage } from '../../../core/problems/grouping/last-message.ts'
@@ -106,7 +106,7 @@ export function listReceivers(
   isRinging: boolean,
 ): readonly string[] {
   const receivers = selectReceivers(routing, incident)
-  if (!isRinging || receivers.length === 0 || !reportsStoppedGuest(incident.labels.alertname)) return receivers
+  if (!isRinging || receivers.length === 0 || !reportsGuestDown(incident.labels.alertname)) return receivers
   const labels = { ...incident.labels, severity: 'critical' }
   return [...receivers, ...selectReceivers(routing, { labels, severity: 'critical' })]
 }

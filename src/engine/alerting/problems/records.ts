@@ -1,7 +1,7 @@
+import { reportsGuestDown } from '../../../core/alert-catalog/guest-conditions.ts'
 import { isCriticalOrWorse } from '../../../core/alert-catalog/severity.ts'
 import type { AlertEvent, Incident } from '../../../core/alert-catalog/types.ts'
 import { selectReceivers } from '../../../core/alerts/routing/routing.ts'
-import { reportsStoppedGuest } from '../../../core/problems/down/guest-alerts.ts'
 import { listCurrentAlerts, toProblemAlert } from '../../../core/problems/grouping/alerts.ts'
 import { assignAlertToCause, type CauseAssignment, listCauses } from '../../../core/problems/grouping/causes.ts'
 import { canCauseOtherAlerts, findCorrelationRule } from '../../../core/problems/grouping/correlation-rules.ts'
@@ -246,7 +246,7 @@ export function assignIncidentToProblem(tx: AlertTransaction, incident: Incident
 }
 
 function placeLostGuest(site: ProblemContext, alert: ProblemAlert): CauseAssignment | undefined {
-  return reportsStoppedGuest(alert.name) && !isCriticalOrWorse(alert.severity)
+  return reportsGuestDown(alert.name) && !isCriticalOrWorse(alert.severity)
     ? assignAlertToCause(site, alert, [])
     : undefined
 }
