@@ -12,9 +12,10 @@ import { parseNodeReports } from '../../core/cluster/node-reports.ts'
 import { findQdeviceProvider } from '../../core/dependencies/order.ts'
 import { getDependencies, listServices } from '../../core/dependencies/queries.ts'
 import { followIdentity } from '../../core/guests/applications/choices.ts'
+import { findHang } from '../../core/guests/hang-report.ts'
 import { inferSignWait } from '../../core/guests/life-signs.ts'
 import { describeBlackout } from '../../core/power/blackout.ts'
-import { getPresence, type Presence } from '../../core/power/presence/presence.ts'
+import { getPresence, isNodeDead, type Presence } from '../../core/power/presence/presence.ts'
 import { isShutdownUrgent } from '../../core/power/urgent-shutdown.ts'
 import { findClockStep } from '../../core/queries/clock-step.ts'
 import { wasTimerTestRunning } from '../../core/queries/hardware-timer.ts'
@@ -248,6 +249,8 @@ export class ClusterService {
             listServices(getDependencies(state()), 'storage')
               .filter((service) => service.cluster === cluster && service.name === storage)
               .flatMap(({ providers }) => providers.flatMap(({ host }) => host ?? [])),
+          isNodeDead: (node, model) => isNodeDead(state(), model, node),
+          findHang: (id) => findHang(state().alerts, `${cluster}/${id}`),
           wasReportedHung: (id, since) => this.#guests.getMonitor(cluster)?.wasReportedHung(id, since) === true,
           findSignWait: (id, run, model) => {
             // The first evaluation begins before the guests have a monitor.

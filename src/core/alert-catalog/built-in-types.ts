@@ -164,6 +164,13 @@ export type AlertFacts = {
   readonly occurrenceId?: string
   /** The start of the outage of a hung VM, or of the applications that failed together. */
   readonly outageMs?: number
+  /**
+   * Set for a hang that is not the usual one.
+   * - `of-process`: the VM's QEMU process does not respond, so neither a reboot nor a reset would work.
+   * - `in-boot`: its agent has not answered since it was started.
+   * - `awaits-reset`: its automatic reset only waits for some time to pass.
+   */
+  readonly hang?: 'of-process' | 'in-boot' | 'awaits-reset'
   /** The applications that were down when a restart was announced, or the URLs that have shown a certificate. */
   readonly applicationIds?: readonly string[]
   /** True if availability is at stake, whatever the alert declares. */

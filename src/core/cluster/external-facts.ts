@@ -1,3 +1,4 @@
+import type { AlertFacts } from '../alert-catalog/built-in-types.ts'
 import type { PowerPlanImpact } from '../queries/plan-impact.ts'
 import type { LastReboots } from '../reboots/types.ts'
 import type { ApplicationReport, FirstScanProgress, RestartOutlook, SecureUrl } from '../state/features/applications.ts'
@@ -76,6 +77,10 @@ export type ExternalFacts = {
   readonly privileges?: Readonly<Record<string, readonly string[]>>
   /** Predicts whether the watchdog would bring a guest back from such a loss. */
   readonly predictRepair?: (guest: GuestModel, cause: LossCause) => RepairOutlook
+  /** Reports whether a node is down, so that the guests that Proxmox still lists there do not run. */
+  readonly isNodeDead?: (node: string, model: ClusterModel) => boolean
+  /** Returns the facts of a VM's `ProxmoxGuestHung`, if that is raised. */
+  readonly findHang?: (guestId: string) => AlertFacts | undefined
   /** Reports whether `ProxmoxGuestHung` has been firing for a VM, or its wait for a sign of life has ended, since `since`. */
   readonly wasReportedHung?: (guestId: string, since: Instant) => boolean
   /** Returns the signs of life that a guest owes since its last failure. */

@@ -1,6 +1,7 @@
 import { memoizeByIdentity } from '../state/memoize.ts'
+import { isManagedByHa } from './guest-state.ts'
 import type { GuestModel } from './model-types.ts'
-import { getTaskBootS, isRunning, isTaskSuccessful } from './tasks.ts'
+import { getTaskBootS, isRunning, isTaskForGuest, isTaskSuccessful } from './tasks.ts'
 import type { Task } from './types.ts'
 
 /** A task that has started a guest, or that somebody began in order to have it stopped. */
@@ -53,6 +54,15 @@ export function findPowerTask(tasks: readonly Task[], vmid: number): PowerTask |
     (bulk) => bulk.user === 'root@pam' && bulk.startS <= startS && startS <= (bulk.endS ?? startS),
   )
   return { kind: isWithNode ? 'node-stop' : 'stop', user, startS, endS }
+}
+
+/** Returns the latest task that has booted a guest. HA's own starts do not count, because no person has asked for them. */
+export function findLastStart(guest: GuestModel, tasks: readonly Task[]): Task | undefined {
+  const isAskedFor = (task: Task) =>
+    isRebootTask(task) ||
+    task.type === 'qmreset' ||
+    (isManagedByHa(guest) ? task.type === 'hastart' : isStartTask(task))
+  return tasks.find((task) => isTaskForGuest(task, guest.vmid) && isAskedFor(task) && isTaskSuccessful(task))
 }
 
 /** Reports whether a stop task was that of a running backup in stop mode, which will start the guest again. */

@@ -28,6 +28,11 @@ export function getNodeTimes(model: ClusterModel, node: string): NodeTimes {
   return times
 }
 
+/** Converts a time on a node's clock to the watchdog's wall clock. */
+export function toWallMs(model: ClusterModel, node: string, atS: number): number {
+  return model.at.wallMs - (getNodeTimes(model, node).nowS - atS) * 1000
+}
+
 /** Each evaluation asks for a node's times several times for each of its guests. */
 const getKnownTimes = memoizeByIdentity((_model: ClusterModel) => new Map<string, NodeTimes>())
 const indexNodes = memoizeByIdentity((nodes: readonly NodeModel[]) => new Map(nodes.map((node) => [node.name, node])))

@@ -1,5 +1,6 @@
 import type { HoldTarget } from '../actions/hold-rules.ts'
 import { listActiveHolds } from '../actions/holds.ts'
+import type { AlertFacts } from '../alert-catalog/built-in-types.ts'
 import { toRecordKey } from '../alert-catalog/names.ts'
 import { isLockInUse } from '../cluster/guest-locks.ts'
 import { isSilenced } from '../cluster/guest-state.ts'
@@ -66,9 +67,12 @@ export function shouldReportHang(monitor: GuestMonitorState): boolean {
 }
 
 /** `key` has the form `CLUSTER/qemu/100`. */
-export function isReportedHung(alerts: State['alerts'], key: string): boolean {
-  return alerts[toRecordKey('ProxmoxGuestHung', key)]?.raised?.holds === true
+export function findHang(alerts: State['alerts'], key: string): AlertFacts | undefined {
+  const { holds, facts = {} } = alerts[toRecordKey('ProxmoxGuestHung', key)]?.raised ?? {}
+  return holds ? facts : undefined
 }
+
+export const isReportedHung = (alerts: State['alerts'], key: string) => findHang(alerts, key) !== undefined
 
 /** Says how the owner can reset a hung VM. It leaves the button out if `blocker` would refuse that. */
 export function adviseOnReset(

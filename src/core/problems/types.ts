@@ -1,6 +1,7 @@
 import type { Stake } from '../alert-catalog/built-in-types.ts'
 import type { BuiltInAlertName } from '../alert-catalog/names.ts'
 import type { AlertSeverity, Incident, Labels } from '../alert-catalog/types.ts'
+import type { Excuse } from '../assessment/types.ts'
 import type { ClusterContext } from '../checks/frame/check.ts'
 import type { ClusterModel } from '../cluster/model-types.ts'
 import type { Advice } from '../guards/advice.ts'
@@ -80,6 +81,8 @@ export type ProblemAlert = {
   readonly isHeldUp?: boolean
   /** Whether the guest has been started again, but has not shown a sign of life yet. */
   readonly isBooting?: boolean
+  /** What keeps the alert from ringing for now, according to the assessment of its guest. */
+  readonly quiet?: Excuse
   /** Set while the alert announces an action that the owner can still cancel. */
   readonly isAnnouncement?: true
   /** When a failure stopped the alert's guest. */

@@ -49,7 +49,7 @@ const ALERT_FACTS = {
   occurrenceId: 'omit',
   applicationIds: 'omit',
   ...keep('outageMs', 'isAsleep', 'isDisruptive', 'freeRatio', 'failedMembers'),
-  ...keep('isIntended', 'relapsedMs', 'isInBackup'),
+  ...keep('isIntended', 'relapsedMs', 'isInBackup', 'hang'),
   extent: 'omit',
   firstDisk: 'omit',
 } as const

@@ -8,9 +8,9 @@ import {
   findGuestById,
   findNodeByName,
   guestResolutionMessage,
+  hasRecovered,
   nodeResolutionMessage,
 } from '../frame/subjects.ts'
-import { isProlongedByBoot } from '../guests/guest-stuck.ts'
 import { describePendingRepair, explainStillDown, isAwaitingHaRepair, quoteStartError } from '../guests/losses.ts'
 import { haStartsReading, quoteHaStartError } from './ha-start-errors.ts'
 
@@ -62,11 +62,12 @@ const haErrorAlert: CheckAlert = {
           suppressedBy: guest && describePendingRepair(guest, context),
         }
       }),
-  isKnown: (context, subject) =>
-    context.model.trusted &&
-    context.model.ha?.fresh === true &&
-    !isAwaitingHaRepair('PveHaError', subject, context) &&
-    !isProlongedByBoot('PveHaError', subject, context),
+  isKnown(context, subject) {
+    const { model } = context
+    if (!model.trusted || model.ha?.fresh !== true || isAwaitingHaRepair('PveHaError', subject, context)) return false
+    const guest = findGuestById(model, subject)
+    return guest?.running !== true || hasRecovered('PveHaError', guest, context)
+  },
   describeResolution: guestResolutionMessage((name) => `HA no longer reports an error for ${name}.`),
 }
 

@@ -1,4 +1,8 @@
+import type { GuestCondition } from '../../alert-catalog/guest-conditions.ts'
+import type { CheckAlertName } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
+import { type AssessedGuest, assessGuest, isWaived, listTroubledGuests } from '../../assessment/assess.ts'
+import { indexGuestsById } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel, NodeModel } from '../../cluster/model-types.ts'
 import { formatGuestName } from '../../format.ts'
 import type { CheckAlert, ClusterContext, Finding, Sample } from './check.ts'
@@ -9,7 +13,7 @@ export function hasTrustedView({ model }: ClusterContext): boolean {
 }
 
 export function findGuestById({ guests }: ClusterModel, id: string): GuestModel | undefined {
-  return guests.find((guest) => guest.id === id)
+  return indexGuestsById(guests).get(id)
 }
 
 /**
@@ -20,13 +24,26 @@ export function isGuestListFresh({ model }: ClusterContext): boolean {
   return model.trusted && model.sections.resources?.fresh === true
 }
 
+/** Lists the guests that are in a condition, except those that their owner does not expect to work. */
+export function listGuestsIn(context: ClusterContext, condition: GuestCondition): AssessedGuest[] {
+  return listTroubledGuests(context).filter((each) => each.condition === condition && !isWaived(each))
+}
+
+/** Reports whether an alert about a guest's failure may end. One that has fired goes on until the guest works. */
+export function hasRecovered(alert: CheckAlertName, guest: GuestModel, context: ClusterContext): boolean {
+  const { condition } = assessGuest(guest, context)
+  if (condition === 'working') return true
+  const isFiring = context.open(alert).some(({ subject, firing }) => subject === guest.id && firing)
+  return !isFiring && guest.running === true && condition !== 'stopped'
+}
+
 /** Returns a `describeResolution` function for a guest alert. `describe` is called only if the guest still exists. */
 export function guestResolutionMessage(
-  describe: (name: string, guest: GuestModel) => string,
+  describe: (name: string, guest: GuestModel, context: ClusterContext) => string,
 ): CheckAlert['describeResolution'] {
   return (id, context) => {
     const guest = findGuestById(context.model, id)
-    if (guest !== undefined) return describe(formatGuestName(guest), guest)
+    if (guest !== undefined) return describe(formatGuestName(guest), guest, context)
     return isGuestListFresh(context)
       ? `Guest ${id} was removed.`
       : `The problem with guest ${id} is no longer reported.`

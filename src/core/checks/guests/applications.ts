@@ -1,14 +1,13 @@
 import type { CheckAlertName } from '../../alert-catalog/names.ts'
+import { assessGuest, explainDelay, findExcuse, listTroubledGuests } from '../../assessment/assess.ts'
+import type { ApplicationFailure } from '../../assessment/types.ts'
 import { indexGuestsById, isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
-import { getNodeTimes } from '../../cluster/node-times.ts'
-import { CONSOLE_TASKS, isRunning, isTaskForGuest } from '../../cluster/tasks.ts'
 import { capitalize, formatDurationText, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
 import type { ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import { findGuestById, isGuestListFresh } from '../frame/subjects.ts'
 import { APPLICATION_METRICS, listApplicationRows } from './application-results.ts'
-import { describeWait } from './guest-stuck.ts'
 
 type ReportedGuest = ApplicationReport & { readonly guest: GuestModel }
 
@@ -17,9 +16,13 @@ function withReport(guest: GuestModel | undefined, { evidence }: ClusterContext)
   return guest && report && { ...report, guest }
 }
 
-function listTroubledGuests(context: ClusterContext): ReportedGuest[] {
-  const ids = context.evidence.applications?.listTroubledIds() ?? []
-  return ids.flatMap((id) => withReport(indexGuestsById(context.model.guests).get(id), context) ?? [])
+/** Lists the guests that have an application in trouble, each with the applications that are down. */
+function listReports(
+  context: ClusterContext,
+): (ReportedGuest & { readonly failures: readonly ApplicationFailure[] })[] {
+  return listTroubledGuests(context).flatMap(({ guest, report, applications }) =>
+    report === undefined ? [] : { ...report, guest, failures: applications },
+  )
 }
 
 const listDown = ({ applications }: ReportedGuest) => applications.filter(({ state }) => state === 'down')
@@ -28,18 +31,6 @@ const toSubject = ({ guest }: ReportedGuest, { id }: ApplicationStatus) => `${gu
 
 const findDownAlert = (context: ClusterContext, subject: string) =>
   context.open('PveApplicationDown').find((alert) => alert.subject === subject)
-
-/** An application that was only found may have been removed. It rings only if restarts have not helped. */
-export function isWorthRinging({ restart, restartHold }: ApplicationReport, { origin }: ApplicationStatus): boolean {
-  return origin !== 'found' || restart?.stage === 'failed' || restartHold?.code === 'daily-budget'
-}
-
-function findSuppression({ restart, excuse }: ReportedGuest, { down, isProvenDown }: ApplicationStatus) {
-  if (restart?.stage === 'failed' && excuse?.code !== 'shut-down') return undefined
-  if (restart !== undefined && (down?.sinceMs ?? 0) < restart.announcedMs)
-    return restart.isOrdered ? 'The guest is being restarted.' : 'A restart has been announced.'
-  return isProvenDown ? undefined : (excuse?.sentence ?? 'The application is being given time to recover.')
-}
 
 /** Names what has failed. For one application this repeats the alert's summary, which a message then leaves out. */
 function describeFailures(reported: ReportedGuest, failed: readonly ApplicationStatus[], isMissing = false): string {
@@ -112,32 +103,6 @@ function lacksEssentialMark(reported: ReportedGuest): boolean {
   return isAnyUp && dead.length > 0 && !dead.some(({ isEssential }) => isEssential)
 }
 
-/** A console that has been open for longer than this has probably been forgotten. */
-const RECENT_CONSOLE_MS = HOUR
-const CONSOLE_HOLD_MS = 30 * MINUTE
-
-/** Reports whether the owner was at the guest's console when an application failed, and still is. */
-function isOwnerAtConsole(
-  { guest, restart }: ReportedGuest,
-  { down }: ApplicationStatus,
-  context: ClusterContext,
-): boolean {
-  const { model, now } = context
-  if (down === undefined || restart !== undefined || now.wallMs - down.sinceMs >= CONSOLE_HOLD_MS) return false
-  const failedS = getNodeTimes(model, guest.node).nowS - (model.at.wallMs - down.sinceMs) / 1000
-  return model.tasks
-    .filter((task) => CONSOLE_TASKS.has(task.type) && isRunning(task) && isTaskForGuest(task, guest.vmid))
-    .some(({ startS }) => startS <= failedS && (failedS - startS) * 1000 < RECENT_CONSOLE_MS)
-}
-
-/** A suppressed finding would leave its alert's facts as they are, and so hold the ring for as long as the excuse lasts. */
-function isHeldRingDue(reported: ReportedGuest, application: ApplicationStatus, context: ClusterContext): boolean {
-  const { restart, excuse } = reported
-  const alert = findDownAlert(context, toSubject(reported, application))
-  const isOverdue = context.now.wallMs - (application.down?.sinceMs ?? Infinity) >= CONSOLE_HOLD_MS
-  return alert?.facts?.isIntended === true && isOverdue && restart === undefined && excuse?.code !== 'shut-down'
-}
-
 /** Flap damping keeps an alert firing, so a later failure has no ring of its own. Returns when one began that has lasted. */
 function findLastingRelapseMs(subject: string, { down }: ApplicationStatus, context: ClusterContext): number {
   const { since } = findDownAlert(context, subject) ?? {}
@@ -156,7 +121,7 @@ function formatSubjectTitle({ guest }: ReportedGuest, { title, name, host }: App
 
 /** Lists the applications that a backup has frozen. They have no outage, so that nothing restarts their guest. */
 function listHungBackupFindings(context: ClusterContext): Finding[] {
-  return listTroubledGuests(context).flatMap((reported) => {
+  return listReports(context).flatMap((reported) => {
     const { guest, applications } = reported
     const hung = applications.filter(({ hungBackup, state }) => hungBackup !== undefined && state !== 'down')
     const titles = formatShortList(hung.map(({ title }) => title))
@@ -177,29 +142,31 @@ function listHungBackupFindings(context: ClusterContext): Finding[] {
 /** The applications of a guest that failed together get the same sentence, so that their message has it only once. */
 function listFindings(
   context: ClusterContext,
-  select: (guest: ReportedGuest, application: ApplicationStatus) => boolean,
+  select: (failure: ApplicationFailure, subject: string) => boolean,
 ): Finding[] {
-  return listTroubledGuests(context).flatMap((reported) => {
-    const selected = listDown(reported).filter((application) => select(reported, application))
+  return listReports(context).flatMap((reported) => {
+    const selected = reported.failures.filter((failure) => select(failure, toSubject(reported, failure.application)))
     const { restart } = reported
     // An alert that has rung before the order rings again, because this fact makes it worse.
     const orderFailedMs = restart?.isOrdered && restart.stage === 'failed' ? restart.at.wallMs : 0
-    return selected.map((application) => {
+    return selected.map((failure) => {
+      const { application, rings } = failure
       const { down } = application
       const subject = toSubject(reported, application)
-      const isIntended = isWorthRinging(reported, application) && isOwnerAtConsole(reported, application, context)
+      const quiet = findExcuse(failure, 'quiets')
       const relapsedMs = findLastingRelapseMs(subject, application, context)
       const remarks = [
         relapsedMs > 0 ? ' This time it has stayed down for more than an hour.' : '',
         describeFullDisk(reported, context),
-        isIntended ? ' Its console is open, so someone may be working on it.' : explainNoRestart(reported),
+        quiet === undefined ? explainNoRestart(reported) : ` ${quiet.sentence}`,
       ]
-      const together = selected.filter((other) => other.down?.outageMs === down?.outageMs)
-      const failures = describeFailures(reported, together, !isWorthRinging(reported, application))
+      const together = selected
+        .map((each) => each.application)
+        .filter((other) => other.down?.outageMs === down?.outageMs)
       const details = describeProbes(reported, together)
       return {
         subject,
-        sentence: `${failures}${remarks.join('')} ${details}`,
+        sentence: `${describeFailures(reported, together, !rings)}${remarks.join('')} ${details}`,
         labels: { guest: reported.guest.id },
         facts: {
           guestTitle: formatSubjectTitle(reported, application),
@@ -207,12 +174,9 @@ function listFindings(
           orderFailedMs,
           relapsedMs,
           details,
-          firstStep: isWorthRinging(reported, application) ? adviseWithoutRestart(reported, isIntended) : undefined,
-          ...(isIntended && { isIntended }),
+          firstStep: rings ? adviseWithoutRestart(reported, quiet !== undefined) : undefined,
         },
-        suppressedBy: isHeldRingDue(reported, application, context)
-          ? undefined
-          : (findSuppression(reported, application) ?? describeWait(reported.guest, context)),
+        suppressedBy: explainDelay(failure),
       }
     })
   })
@@ -252,7 +216,7 @@ const applicationDown: CheckAlert = {
   keepFiringMs: 0,
   flapDamping: { afterEnds: 2, cooldownMs: 30 * MINUTE },
   summary: (subjectName) => `${subjectName} is down`,
-  findProblems: (context) => [...listFindings(context, isWorthRinging), ...listHungBackupFindings(context)],
+  findProblems: (context) => [...listFindings(context, ({ rings }) => rings), ...listHungBackupFindings(context)],
   isKnown(context, subject) {
     const { guest, reported, application } = findSubject(subject, context)
     const { state, downAfterMs } = application ?? {}
@@ -289,20 +253,18 @@ const applicationMissing: CheckAlert = {
   isReportedOnce: true,
   summary: (subjectName) => `${subjectName} has stopped answering`,
   findProblems: (context) =>
-    listFindings(
-      context,
-      (guest, application) =>
-        !isWorthRinging(guest, application) && !isOpen(context, 'PveApplicationDown', toSubject(guest, application)),
-    ),
+    listFindings(context, ({ rings }, subject) => !rings && !isOpen(context, 'PveApplicationDown', subject)),
 }
 
 const findAnnouncement = ({ guest }: ReportedGuest, context: ClusterContext) =>
   context.open('PveApplicationRestart').find(({ subject }) => subject === guest.id)
 
 /** Lists the applications for which a restart was announced, and that are still down. */
-function listUncured(reported: ReportedGuest, context: ClusterContext): ApplicationStatus[] {
+function listUncured(reported: ReportedGuest, context: ClusterContext): ApplicationFailure[] {
   const outageMs = findAnnouncement(reported, context)?.facts?.outageMs
-  return listDown(reported).filter(({ down }) => down?.outageMs === outageMs)
+  return assessGuest(reported.guest, context).applications.filter(
+    ({ application }) => application.down?.outageMs === outageMs,
+  )
 }
 
 const applicationRestart: CheckAlert = {
@@ -318,7 +280,7 @@ const applicationRestart: CheckAlert = {
   isReportedOnce: true,
   summary: (subjectName) => `A restart of ${subjectName} has been announced`,
   findProblems: (context) =>
-    listTroubledGuests(context).flatMap((reported) => {
+    listReports(context).flatMap((reported) => {
       const { guest, restart } = reported
       if (restart === undefined || restart.stage === 'failed') return []
       const announcement = findAnnouncement(reported, context)
@@ -340,7 +302,7 @@ const applicationRestart: CheckAlert = {
     const guest = findGuestById(context.model, subject)
     const reported = withReport(guest, context)
     if (reported === undefined) return guest === undefined && isGuestListFresh(context)
-    return listUncured(reported, context).every((application) => findSuppression(reported, application) === undefined)
+    return listUncured(reported, context).every((failure) => explainDelay(failure) === undefined)
   },
   describeResolution(subject, context) {
     const reported = withReport(findGuestById(context.model, subject), context)
@@ -371,7 +333,7 @@ const applicationStalled: CheckAlert = {
   isReportedOnce: true,
   summary: (subjectName) => `${subjectName} has stopped answering during its backup`,
   findProblems: (context) =>
-    listTroubledGuests(context).flatMap(({ guest, applications }) => {
+    listReports(context).flatMap(({ guest, applications }) => {
       const stalled = applications.filter(({ isStalled }) => isStalled)
       if (stalled.length === 0) return []
       const titles = formatShortList(stalled.map(({ title }) => title))
@@ -412,7 +374,7 @@ export const guestApplications: Check = {
   metrics: APPLICATION_METRICS,
   rows: listApplicationRows,
   listUncheckedItems: (context) => [
-    ...listTroubledGuests(context).flatMap(({ guest, applications }) =>
+    ...listReports(context).flatMap(({ guest, applications }) =>
       applications
         .filter(({ isUnchecked, origin }) => isUnchecked && origin !== 'found')
         .map(({ title, detail = '' }) => ({

@@ -1,20 +1,19 @@
-import { isFirstStartPending } from '../../cluster/boots.ts'
-import { findOwnTask } from '../../cluster/guest-locks.ts'
-import { findLoss } from '../../cluster/guest-runs.ts'
+import { type AssessedGuest, assessGuest, explainDelay, findExcuse, isWaived } from '../../assessment/assess.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import { describeStop, ranUntilLastReboot } from '../../cluster/guest-stops.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { formatGuestName } from '../../format.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
-import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
-import { guestStuck, isProlongedByBoot } from './guest-stuck.ts'
 import {
-  adviseOnFailedStart,
-  describePendingRepair,
-  explainStillDown,
-  isAwaitingHaRepair,
-  listGuestsLeftDown,
-} from './losses.ts'
+  buildMetricSamples,
+  findGuestById,
+  guestResolutionMessage,
+  hasRecovered,
+  isGuestListFresh,
+  listGuestsIn,
+} from '../frame/subjects.ts'
+import { guestStuck } from './guest-stuck.ts'
+import { adviseOnFailedStart, explainStillDown, isAwaitingHaRepair, listGuestsLeftDown } from './losses.ts'
 
 const guestDown: CheckAlert = {
   severity: 'critical',
@@ -54,39 +53,35 @@ const guestDown: CheckAlert = {
   },
   summary: (subjectName) => `${subjectName} is down but should be running`,
   findProblems: (context) =>
-    context.model.guests
-      .filter(
-        (guest) =>
-          (guest.running === false || isStranded(guest, context)) && shouldRun(guest) === true && !isSilenced(guest),
-      )
-      .filter((guest) => !isHibernated(guest))
-      .filter((guest) => !isAwaitingFirstStart(guest, context))
-      .map(
-        (guest): Finding => ({
-          subject: guest.id,
-          sentence: describeStoppedGuest(guest, context),
-          facts: adviseOnFailedStart(guest, context),
-          suppressedBy: isStranded(guest, context)
-            ? undefined
-            : (suppressionReason(guest, context) ?? describePendingRepair(guest, context)),
-        }),
-      ),
+    listGuestsIn(context, 'stopped')
+      .filter(({ guest }) => shouldRun(guest) === true)
+      .map((stopped) => toFinding(stopped, describeStoppedGuest(stopped.guest, context), context)),
   isKnown(context, subject) {
-    if (!isGuestListFresh(context) || isProlongedByBoot('PveGuestDown', subject, context)) return false
+    if (!isGuestListFresh(context)) return false
     const guest = findGuestById(context.model, subject)
-    if (guest === undefined || isSilenced(guest) || guest.template) return true
-    if (guest.running === true) return !isStartedOnlyForBackup(guest, context)
+    if (guest === undefined || guest.template || hasRecovered('PveGuestDown', guest, context)) return true
+    const assessment = assessGuest(guest, context)
+    if (isWaived(assessment)) return true
     if (isAwaitingHaRepair('PveGuestDown', subject, context)) return false
-    return (
-      guest.running === false &&
-      (shouldRun(guest) === false || isHibernated(guest) || isAwaitingFirstStart(guest, context))
-    )
+    return assessment.condition === 'stopped' && shouldRun(guest) === false
   },
-  describeResolution: guestResolutionMessage((name, guest) => {
-    if (guest.running === true) return `${name} is running again.`
+  describeResolution: guestResolutionMessage((name, guest, context) => {
+    const assessment = assessGuest(guest, context)
+    if (assessment.condition === 'working') return `${name} is running again.`
     if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
-    return isHibernated(guest) ? `${name} is hibernated.` : `${name} is no longer expected to run.`
+    const isHibernated = findExcuse(assessment, 'waives')?.code === 'hibernation'
+    return isHibernated ? `${name} is hibernated.` : `${name} is no longer expected to run.`
   }),
+}
+
+function toFinding(stopped: AssessedGuest, sentence: string, context: ClusterContext): Finding {
+  const { guest } = stopped
+  return {
+    subject: guest.id,
+    sentence,
+    facts: adviseOnFailedStart(guest, context),
+    suppressedBy: explainDelay(stopped),
+  }
 }
 
 const guestLeftDown: CheckAlert = {
@@ -101,20 +96,20 @@ const guestLeftDown: CheckAlert = {
   isExpectedInPowerFailure: true,
   summary: (subjectName) => `${subjectName} is still down`,
   findProblems: (context) =>
-    listGuestsLeftDown(context).map(({ guest, sentence }) => ({
-      subject: guest.id,
-      sentence: `${sentence}${explainStillDown(guest, context)}`,
-      facts: adviseOnFailedStart(guest, context),
-      suppressedBy: suppressionReason(guest, context) ?? describePendingRepair(guest, context),
-    })),
+    listGuestsLeftDown(context).map((lost) =>
+      toFinding(lost, `${lost.sentence}${explainStillDown(lost.guest, context)}`, context),
+    ),
   isKnown(context, subject) {
-    if (!isGuestListFresh(context) || isProlongedByBoot('PveGuestLeftDown', subject, context)) return false
+    if (!isGuestListFresh(context)) return false
     const guest = findGuestById(context.model, subject)
-    if (guest === undefined || isSilenced(guest)) return true
-    return guest.running !== undefined && findLoss(context.evidence.guestRuns, guest) === undefined
+    if (guest === undefined || isSilenced(guest) || hasRecovered('PveGuestLeftDown', guest, context)) return true
+    const { condition, cause } = assessGuest(guest, context)
+    return condition === 'stopped' && cause !== 'failure'
   },
   describeResolution: guestDown.describeResolution,
 }
+
+const LEFT_OFF = 'Its applications are down, and the watchdog will not start it.'
 
 const guestStopped: CheckAlert = {
   severity: 'warning',
@@ -127,20 +122,19 @@ const guestStopped: CheckAlert = {
   isExpectedInPowerFailure: true,
   summary: (subjectName) => `${subjectName} has stopped`,
   findProblems: (context) =>
-    context.model.guests
-      .filter((guest) => guest.running === false && shouldRun(guest) === false)
-      .filter((guest) => hasStoppedWithApplication(guest, context))
-      .map((guest) => ({
-        subject: guest.id,
-        sentence: `${formatGuestName(guest)} on ${guest.node} ${describeStop({ cause: 'unknown' }, guest.node)}. Its applications are down, and the watchdog will not start it.${explainStillDown(guest, context)}`,
-        facts: adviseOnFailedStart(guest, context),
-        suppressedBy: suppressionReason(guest, context),
-      })),
+    listGuestsIn(context, 'stopped')
+      .filter(({ guest }) => shouldRun(guest) === false && hasStoppedWithApplication(guest, context))
+      .map((stopped) => {
+        const { guest } = stopped
+        const sentence = `${formatGuestName(guest)} on ${guest.node} ${describeStop({ cause: 'unknown' }, guest.node)}.`
+        return toFinding(stopped, `${sentence} ${LEFT_OFF}${explainStillDown(guest, context)}`, context)
+      }),
   isKnown(context, subject) {
     if (!isGuestListFresh(context) || context.evidence.applications === undefined) return false
-    if (isProlongedByBoot('PveGuestStopped', subject, context)) return false
     const guest = findGuestById(context.model, subject)
-    return guest === undefined || !hasStoppedWithApplication(guest, context)
+    if (guest === undefined || hasRecovered('PveGuestStopped', guest, context)) return true
+    const assessment = assessGuest(guest, context)
+    return isWaived(assessment) || (assessment.condition === 'stopped' && !hasStoppedWithApplication(guest, context))
   },
   describeResolution: guestDown.describeResolution,
 }
@@ -160,18 +154,17 @@ const guestOffAfterReboot: CheckAlert = {
   summary: (subjectName) => `${subjectName} has stayed off after a reboot`,
   findProblems(context) {
     const { model, evidence } = context
-    return model.guests
-      .filter((guest) => guest.running === false && shouldRun(guest) === false)
-      .filter((guest) =>
+    return listGuestsIn(context, 'stopped')
+      .filter(({ guest }) => shouldRun(guest) === false)
+      .filter(({ guest }) =>
         ranUntilLastReboot(guest, evidence.guestRuns?.[guest.id], { model, reboots: evidence.reboots }),
       )
-      .filter((guest) => hasWantedApplication(guest, context))
-      .map((guest) => ({
-        subject: guest.id,
-        sentence: `${formatGuestName(guest)} ran until ${guest.node} was rebooted, and is not set to start at boot. Its applications are down, and the watchdog will not start it.${explainStillDown(guest, context)}`,
-        facts: adviseOnFailedStart(guest, context),
-        suppressedBy: suppressionReason(guest, context),
-      }))
+      .filter(({ guest }) => hasWantedApplication(guest, context))
+      .map((stopped) => {
+        const { guest } = stopped
+        const sentence = `${formatGuestName(guest)} ran until ${guest.node} was rebooted, and is not set to start at boot.`
+        return toFinding(stopped, `${sentence} ${LEFT_OFF}${explainStillDown(guest, context)}`, context)
+      })
   },
   // A further reboot, a migration or a new setting ends the finding, although the guest is still off.
   isKnown(context, subject) {
@@ -179,56 +172,26 @@ const guestOffAfterReboot: CheckAlert = {
     if (!isGuestListFresh(context) || evidence.applications === undefined) return false
     const guest = findGuestById(model, subject)
     if (guest === undefined || !hasWantedApplication(guest, context)) return true
-    return evidence.guestRuns?.[subject]?.upMs !== undefined
+    return hasRecovered('PveGuestOffAfterReboot', guest, context)
   },
   describeResolution: guestDown.describeResolution,
 }
 
 /** Reports whether a guest has stopped without a task or a known failure, and has an application that its owner wants. */
 function hasStoppedWithApplication(guest: GuestModel, context: ClusterContext): boolean {
-  const { stop, seenS } = context.evidence.guestRuns?.[guest.id] ?? {}
-  return stop?.cause === 'unknown' && seenS !== undefined && hasWantedApplication(guest, context)
+  const hasRun = context.evidence.guestRuns?.[guest.id]?.seenS !== undefined
+  return hasRun && assessGuest(guest, context).stop?.cause === 'unknown' && hasWantedApplication(guest, context)
 }
 
-function hasWantedApplication(guest: GuestModel, { evidence }: ClusterContext): boolean {
-  if (guest.template || isSilenced(guest) || isHibernated(guest)) return false
-  const applications = evidence.applications?.describe(guest).applications ?? []
+function hasWantedApplication(guest: GuestModel, context: ClusterContext): boolean {
+  if (guest.template || isWaived(assessGuest(guest, context))) return false
+  const applications = context.evidence.applications?.describe(guest).applications ?? []
   return applications.some(({ origin, isIgnored }) => origin !== 'found' && !isIgnored)
-}
-
-/**
- * Reports whether HA cannot move the guest away from a node that was left off. No alert about the node covers this,
- * because the node is expected to be away.
- */
-function isStranded({ node, ha }: GuestModel, { evidence }: ClusterContext): boolean {
-  return (ha?.state === 'recovery' || ha?.state === 'freeze') && evidence.nodesLeftOff?.includes(node) === true
-}
-
-/** Proxmox starts the process of a stopped VM to read its disks, but does not let it boot. */
-function isStartedOnlyForBackup({ id, type, frozen, lock }: GuestModel, { evidence }: ClusterContext): boolean {
-  const wasStopped = evidence.guestRuns?.[id]?.stoppedMs !== undefined
-  return (
-    type === 'qemu' && (lock === 'backup' ? wasStopped || frozen === 'prelaunch' : wasStopped && frozen === 'prelaunch')
-  )
-}
-
-/** Reports whether a user hibernated the guest. Proxmox never hibernates a guest automatically. */
-function isHibernated(guest: GuestModel): boolean {
-  return guest.lock === 'suspended' && !isManagedByHa(guest)
-}
-
-/**
- * Reports whether a guest is waiting for its first start. A node starts `onboot` guests only when it boots, so a newly
- * added guest stays stopped until the next boot. This does not apply to HA guests, which are started immediately.
- */
-function isAwaitingFirstStart(guest: GuestModel, { boots }: ClusterContext): boolean {
-  const boot = boots[guest.node]
-  return boot !== undefined && !isManagedByHa(guest) && isFirstStartPending(guest, boot)
 }
 
 export function describeStoppedGuest(guest: GuestModel, context: ClusterContext): string {
   const reason = isManagedByHa(guest) ? 'HA is configured to keep it running' : 'it is set to start at boot'
-  const stop = context.evidence.guestRuns?.[guest.id]?.stop
+  const { stop } = assessGuest(guest, context)
   const recordedCause = stop === undefined || stop.cause === 'unknown' ? '' : ` It ${describeStop(stop, guest.node)}.`
   // The record has no kills of HA guests, and none from before the watchdog started.
   const wasKilled = context.open('PveGuestOomKilled').some(({ subject }) => subject === guest.id)
@@ -237,27 +200,6 @@ export function describeStoppedGuest(guest: GuestModel, context: ClusterContext)
   const lockText = guest.lock === undefined ? '' : ` It is locked (${guest.lock}).`
   return `${formatGuestName(guest)} is stopped on ${guest.node}, although ${reason}.${cause}${explanation.replace(lockText, '')}${lockText}`
 }
-
-/**
- * Explains why a guest is expected to be down: it has a running task, or its node is stopping, booting or in
- * maintenance.
- */
-function suppressionReason(guest: GuestModel, context: ClusterContext): string | undefined {
-  const { model, boots, presence, evidence } = context
-  const { node, ha } = guest
-  const task = findOwnTask(guest, model)
-  if (task !== undefined) return `A ${task.type} task is running on it.`
-  const { reason, stop } = presence(node)
-  // Maintenance is no excuse for a guest that the watchdog's own restart has left off.
-  if (stop === undefined && findLoss(evidence.guestRuns, guest)?.cause === 'restart' && guest.running === false)
-    return undefined
-  if (reason !== undefined) return reason
-  if (model.nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)) return `${node} is in maintenance.`
-  if (boots[node]?.areGuestsDue === false) return `${node} is starting its guests.`
-  return ha !== undefined && TRANSITIONAL_HA_STATES.has(ha.state) ? `Its HA state is ${ha.state}.` : undefined
-}
-
-const TRANSITIONAL_HA_STATES = new Set(['migrate', 'relocate', 'recovery', 'fence', 'request_stop'])
 
 /**
  * Fires for a guest that has had the `maintenance` tag for a day. `findProblems` returns every tagged guest, and

@@ -1,10 +1,17 @@
-import { isSilenced, shouldRun } from '../../cluster/guest-state.ts'
-import { findPowerTask } from '../../cluster/guest-tasks.ts'
-import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
-import { CONSOLE_TASKS, findGuestTask, isRunning } from '../../cluster/tasks.ts'
+import { type AssessedGuest, assessGuest, explainDelay, hasStayedStopped, isWaived } from '../../assessment/assess.ts'
+import type { GuestAssessment } from '../../assessment/types.ts'
+import { isSilenced } from '../../cluster/guest-state.ts'
+import type { GuestModel } from '../../cluster/model-types.ts'
 import { formatGuestName } from '../../format.ts'
 import { type Check, type CheckAlert, type ClusterContext, HOUR, MINUTE } from '../frame/check.ts'
-import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
+import {
+  buildMetricSamples,
+  findGuestById,
+  guestResolutionMessage,
+  hasRecovered,
+  isGuestListFresh,
+  listGuestsIn,
+} from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 import { findOutlook } from './losses.ts'
 
@@ -24,34 +31,22 @@ const GUEST_PAUSED_THRESHOLD: Threshold = {
   description: 'How long a manually paused VM may stay paused before PveGuestFrozen fires.',
 }
 
-/** Returns who has paused a VM, and when. The guest's record knows that for longer than the cluster's task list. */
-function findPauseTask({ id, frozen, vmid }: GuestModel, { model, evidence }: ClusterContext) {
-  if (frozen !== 'paused') return undefined
-  const run = evidence.guestRuns?.[id]
-  if (run?.stop?.isKeptOff && run.stop.user !== undefined) return { user: run.stop.user, startS: run.stop.atS }
-  const task = run === undefined ? findPowerTask(model.tasks, vmid) : run.task
-  return task?.kind === 'pause' ? task : undefined
+/** Reports whether a user has paused the VM no longer than `thresholds.guestPaused` ago. */
+function isPausedLately(
+  { node, vmid }: GuestModel,
+  { cause, failedMs }: GuestAssessment,
+  context: ClusterContext,
+): boolean {
+  const limitMs = context.threshold(GUEST_PAUSED_THRESHOLD, { node, guest: vmid })
+  return cause === 'person' && failedMs !== undefined && context.now.wallMs - failedMs <= limitMs
 }
 
-/**
- * Reports whether the VM is paused on purpose, which is the case if either of these holds:
- * - A user paused the VM no longer than `thresholds.guestPaused` ago.
- * - The guest OS suspended itself, and the VM is not required to run.
- */
-function isPausedOnPurpose(guest: GuestModel, context: ClusterContext): boolean {
-  if (guest.frozen === 'suspended') return shouldRun(guest) === false
-  const pausedS = findPauseTask(guest, context)?.startS
-  const limitMs = context.threshold(GUEST_PAUSED_THRESHOLD, { node: guest.node, guest: guest.vmid })
-  return pausedS !== undefined && context.now.wallMs - pausedS * 1000 <= limitMs
-}
-
-function describeFrozenGuest(guest: GuestModel, context: ClusterContext): string {
+function describeFrozenGuest({ guest, stop }: AssessedGuest, context: ClusterContext): string {
   const { node, frozen = '', needs = [], vmid } = guest
   if (frozen === 'suspended') return `${formatGuestName(guest)} on ${node} was suspended by its own operating system.`
   const resumeHint = `To resume it, run qm resume ${vmid}.`
-  const pauseTask = findPauseTask(guest, context)
-  if (pauseTask !== undefined)
-    return `${formatGuestName(guest)} on ${node} was paused by ${pauseTask.user} and has not been resumed. ${resumeHint}`
+  if (frozen === 'paused' && stop?.user !== undefined)
+    return `${formatGuestName(guest)} on ${node} was paused by ${stop.user} and has not been resumed. ${resumeHint}`
   const prefix = `${formatGuestName(guest)} on ${node} is frozen (${frozen})`
   const cause = FAULT_STATE_DESCRIPTIONS.get(frozen)
   if (cause === undefined) return `${prefix}, but no Proxmox task appears to have paused it. ${resumeHint}`
@@ -68,22 +63,6 @@ function adviseOnSleep({ vmid }: GuestModel): string {
   return `If it should stay awake, run qm resume ${vmid}, and turn off sleep in its power settings.`
 }
 
-/**
- * Returns the reason to suppress the alert, if any. Backups, snapshots and migrations put a VM in states such as
- * `paused`, `prelaunch` and `inmigrate`. The alert is therefore suppressed while a task is running on the VM or the
- * task list is unavailable. Fault states such as `io-error` are never suppressed here.
- */
-function suppressionReason(
-  { frozen = '', vmid, node }: GuestModel,
-  { sections, tasks }: ClusterModel,
-): string | undefined {
-  if (FAULT_STATE_DESCRIPTIONS.has(frozen)) return undefined
-  const running = tasks.filter((candidate) => isRunning(candidate) && !CONSOLE_TASKS.has(candidate.type))
-  const task = findGuestTask(running, vmid, node)
-  if (task !== undefined) return `A ${task.type} task is running on it.`
-  return sections.tasks?.fresh === true ? undefined : 'The task list is unavailable.'
-}
-
 const guestFrozen: CheckAlert = {
   severity: 'critical',
   stake: 'availability',
@@ -96,18 +75,23 @@ const guestFrozen: CheckAlert = {
   isExpectedInPowerFailure: true,
   summary: (subjectName) => `${subjectName} is frozen`,
   findProblems: (context) =>
-    context.model.guests
-      .filter((guest) => guest.frozen !== undefined && !guest.template)
-      .filter((guest) => !isSilenced(guest) && !isPausedOnPurpose(guest, context))
-      .map((guest) => ({
-        subject: guest.id,
-        sentence: describeFrozenGuest(guest, context),
-        facts: guest.frozen === 'suspended' ? { isAsleep: true, firstStep: adviseOnSleep(guest) } : undefined,
-        suppressedBy: suppressionReason(guest, context.model),
-      })),
+    listGuestsIn(context, 'frozen')
+      .filter((frozen) => !isPausedLately(frozen.guest, frozen, context))
+      .map((frozen) => {
+        const { guest } = frozen
+        return {
+          subject: guest.id,
+          sentence: describeFrozenGuest(frozen, context),
+          facts: guest.frozen === 'suspended' ? { isAsleep: true, firstStep: adviseOnSleep(guest) } : undefined,
+          suppressedBy: explainDelay(frozen),
+        }
+      }),
   isKnown(context, subject) {
+    if (!isGuestListFresh(context)) return false
     const guest = findGuestById(context.model, subject)
-    return isGuestListFresh(context) && (guest === undefined || guest.running !== undefined || isSilenced(guest))
+    if (guest === undefined || hasRecovered('PveGuestFrozen', guest, context)) return true
+    const assessment = assessGuest(guest, context)
+    return isWaived(assessment) || assessment.condition === 'frozen' || hasStayedStopped(assessment, context.now)
   },
   describeResolution: guestResolutionMessage((name, guest) => {
     if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`

@@ -42,7 +42,8 @@ describe('frozen guests', () => {
     ['save-vm', 'qmsnapshot', '100'],
     ['a-state-of-the-future', 'qmigrate', '100'],
   ])('a VM in %s is frozen unless a %s task explains it', (status, type, id) => {
-    expect(failing({ status }, { tasks: [task(type, 'pve1', id)] })).toEqual([])
+    const lock = type === 'vzdump' ? 'backup' : undefined
+    expect(failing({ status, lock }, { tasks: [task(type, 'pve1', id)] })).toEqual([])
     expect(failing({ status }, { tasks: [task(type, 'pve1', '101')] })).toEqual(FROZEN)
   })
 
@@ -62,7 +63,11 @@ describe('frozen guests', () => {
   test('an open console neither explains a paused VM nor hides the task that does', () => {
     const console = task('vncproxy', 'pve1', '100', { startS: NOW_S - 5 })
     expect(failing({ status: 'paused' }, { tasks: [console] })).toEqual(FROZEN)
-    expect(failing({ status: 'paused' }, { tasks: [console, task('vzdump', 'pve1', '')] })).toEqual([])
+    expect(failing({ status: 'paused' }, { tasks: [console, task('qmsnapshot', 'pve1', '100')] })).toEqual([])
+  })
+
+  test('a backup job explains a paused VM only while it has locked that VM', () => {
+    expect(failing({ status: 'paused' }, { tasks: [task('vzdump', 'pve1', '')] })).toEqual(FROZEN)
   })
 
   test('running, stopped and silenced guests are not reported as frozen', () => {

@@ -1,4 +1,4 @@
-import type { CheckAlertName } from '../../alert-catalog/names.ts'
+import { assessGuest, isWaived } from '../../assessment/assess.ts'
 import { wasTurnedOff } from '../../cluster/guest-runs.ts'
 import { isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
@@ -7,14 +7,16 @@ import { formatGuestName, formatList } from '../../format.ts'
 import { type LifeSign, measurePausesS, type SignWait } from '../../state/features/guests.ts'
 import { skipStep } from '../../time.ts'
 import { type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
-import { findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
+import {
+  findGuestById,
+  guestResolutionMessage,
+  hasRecovered,
+  isGuestListFresh,
+  listGuestsIn,
+} from '../frame/subjects.ts'
 
-/** The alert fires just before its problem rings, so that the ring has its advice. */
-const STUCK_AFTER_MS = 14.5 * MINUTE
-/** The last part of that time is the alert's delay, in which a watchdog that has just taken over can ask the guest. */
+/** In this time, a watchdog that has just taken over can ask the guest. */
 const CONFIRMATION_MS = MINUTE
-/** A guest that is first seen running long after its failure still gets this long to boot. */
-const BOOT_GRACE_MS = 5 * MINUTE
 
 const SIGN_NAMES: Readonly<Record<LifeSign, string>> = {
   agent: 'its agent',
@@ -22,6 +24,9 @@ const SIGN_NAMES: Readonly<Record<LifeSign, string>> = {
   application: 'its applications',
   'found-application': 'its applications',
 }
+
+const STUCK_AFTER_MS = 14.5 * MINUTE
+const BOOT_GRACE_MS = 5 * MINUTE
 
 function findWait(guest: GuestModel, { evidence, model }: ClusterContext): SignWait | undefined {
   const run = evidence.guestRuns?.[guest.id]
@@ -48,22 +53,6 @@ export function measurePausesMs(guest: GuestModel, context: ClusterContext): num
   return wait === undefined ? 0 : measurePausesS(wait, getNodeTimes(context.model, guest.node).nowS) * 1000
 }
 
-function isFiring(alert: CheckAlertName, id: string, context: ClusterContext): boolean {
-  return context.open(alert).some(({ subject, firing }) => subject === id && firing)
-}
-
-/** Reports whether a firing alert about a guest's failure has to go on, although the guest is running. */
-export function isProlongedByBoot(alert: CheckAlertName, id: string, context: ClusterContext): boolean {
-  const guest = findGuestById(context.model, id)
-  if (guest === undefined || !awaitsSignOfLife(guest, context)) return false
-  return isFiring(alert, id, context)
-}
-
-/** Returns the reason to suppress a new alert about a single sign of life. */
-export function describeWait(guest: GuestModel, context: ClusterContext): string | undefined {
-  return awaitsSignOfLife(guest, context) ? 'The guest has not come back from a failure yet.' : undefined
-}
-
 /** Returns when the wait for a guest's sign of life began, on the watchdog's clock. */
 export function findWaitStartMs(guest: GuestModel, context: ClusterContext): number {
   const { nowS } = getNodeTimes(context.model, guest.node)
@@ -74,13 +63,6 @@ export function findWaitStartMs(guest: GuestModel, context: ClusterContext): num
 
 export function hasHadTimeToBoot({ row }: GuestModel): boolean {
   return row.uptimeS * 1000 >= BOOT_GRACE_MS
-}
-
-function isStuck(guest: GuestModel, context: ClusterContext): boolean {
-  if (!isSilentWhenAsked(guest, context)) return false
-  if (isWaitPaused(guest, context)) return false
-  const waitedMs = context.now.wallMs - findWaitStartMs(guest, context) - measurePausesMs(guest, context)
-  return waitedMs >= STUCK_AFTER_MS - CONFIRMATION_MS
 }
 
 export const guestStuck: CheckAlert = {
@@ -95,23 +77,20 @@ export const guestStuck: CheckAlert = {
   isExpectedInPowerFailure: true,
   summary: (subjectName) => `${subjectName} shows no sign of life`,
   findProblems: (context) =>
-    context.model.guests
-      .filter((guest) => isStuck(guest, context))
-      .map((guest) => {
-        const names = new Set(findWait(guest, context)?.kinds.map((kind) => SIGN_NAMES[kind]))
-        const isHung = guest.frozen !== undefined || context.evidence.wasReportedHung?.(guest.id, context.now)
-        return {
-          subject: guest.id,
-          sentence: `${formatGuestName(guest)} was started on ${guest.node} after a failure, but there is no reply from ${formatList([...names])}.`,
-          suppressedBy: isHung ? 'The VM is paused or has been reported as hung.' : undefined,
-        }
-      }),
+    listGuestsIn(context, 'stuck').map(({ guest, wait }) => {
+      const names = new Set(wait?.signs.map((kind) => SIGN_NAMES[kind]))
+      return {
+        subject: guest.id,
+        sentence: `${formatGuestName(guest)} was started on ${guest.node} after a failure, but there is no reply from ${formatList([...names])}.`,
+      }
+    }),
   isKnown(context, subject) {
     const guest = findGuestById(context.model, subject)
     if (!isGuestListFresh(context) || context.evidence.findSignWait === undefined) return false
-    if (guest === undefined || findWait(guest, context) === undefined) return true
-    // A pause withdraws an alert that is still pending, but does not end one that has fired.
-    return isWaitPaused(guest, context) && !isFiring('PveGuestStuck', subject, context)
+    if (guest === undefined || hasRecovered('PveGuestStuck', guest, context)) return true
+    const assessment = assessGuest(guest, context)
+    const hasPoweredOff = assessment.condition === 'stopped' && assessment.cause === 'unexplained'
+    return isWaived(assessment) || assessment.isLeftOff || hasPoweredOff
   },
   describeResolution: guestResolutionMessage((name, guest) => {
     if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`

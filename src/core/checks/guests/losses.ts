@@ -1,13 +1,13 @@
-import { START_GRACE_S } from '../../cluster/boots.ts'
+import { assessGuest, isWaived } from '../../assessment/assess.ts'
 import { findLoss } from '../../cluster/guest-runs.ts'
-import { isManagedByHa, isSilenced } from '../../cluster/guest-state.ts'
+import { isManagedByHa } from '../../cluster/guest-state.ts'
 import { describeStop, SAME_EVENT_S } from '../../cluster/guest-stops.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
 import { formatGuestName, stripFinalPeriod } from '../../format.ts'
 import type { RepairOutlook } from '../../state/features/guest-repairs.ts'
 import type { ClusterContext, Finding } from '../frame/check.ts'
-import { findGuestById } from '../frame/subjects.ts'
+import { findGuestById, listGuestsIn } from '../frame/subjects.ts'
 
 // This file reads the record of guests for the alerts about those that a failure has stopped.
 
@@ -26,11 +26,7 @@ export function findOutlook(guest: GuestModel, { evidence }: ClusterContext): Re
 
 /** Returns the reason to suppress a new alert about a guest that should be back within minutes. */
 export function describePendingRepair(guest: GuestModel, context: ClusterContext): string | undefined {
-  const loss = findLoss(context.evidence.guestRuns, guest)
-  if (loss === undefined || findOutlook(guest, context)?.kind !== 'expected') return undefined
-  const { nowS, bootedS = 0 } = getNodeTimes(context.model, guest.node)
-  const waitedS = Math.abs(nowS - Math.max(loss.atS, bootedS))
-  return waitedS < START_GRACE_S ? 'The watchdog is bringing the guest back.' : undefined
+  return assessGuest(guest, context).excuses.find(({ code }) => code === 'repair')?.sentence
 }
 
 /** Reports whether a node with a boot gate has yet to try to start a guest with "Start at boot". */
@@ -71,16 +67,20 @@ export function adviseOnFailedStart(guest: GuestModel, context: ClusterContext):
 }
 
 /** Reports whether a failure has stopped a guest that neither HA nor "Start at boot" would start. */
-export function isLeftDown(guest: GuestModel, { evidence: { guestRuns } }: ClusterContext): boolean {
-  if (guest.running !== false || findLoss(guestRuns, guest) === undefined) return false
-  return (guest.onboot ?? guestRuns?.[guest.id]?.onboot) === false && !isManagedByHa(guest) && !isSilenced(guest)
+export function isLeftDown(guest: GuestModel, context: ClusterContext): boolean {
+  const assessment = assessGuest(guest, context)
+  if (assessment.condition !== 'stopped' || assessment.cause !== 'failure' || isWaived(assessment)) return false
+  return (guest.onboot ?? context.evidence.guestRuns?.[guest.id]?.onboot) === false && !isManagedByHa(guest)
 }
 
 /** Returns those guests, each with a sentence that says what has stopped it. */
 export function listGuestsLeftDown(context: ClusterContext) {
-  return context.model.guests.flatMap((guest) => {
-    const loss = findLoss(context.evidence.guestRuns, guest)
-    if (loss === undefined || !isLeftDown(guest, context)) return []
-    return { guest, sentence: `${formatGuestName(guest)} ${describeStop(loss, guest.node)}, and has not run since.` }
+  return listGuestsIn(context, 'stopped').flatMap((stopped) => {
+    const { guest, stop } = stopped
+    if (stop === undefined || !isLeftDown(guest, context)) return []
+    return {
+      ...stopped,
+      sentence: `${formatGuestName(guest)} ${describeStop(stop, guest.node)}, and has not run since.`,
+    }
   })
 }

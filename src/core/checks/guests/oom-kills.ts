@@ -1,3 +1,4 @@
+import { assessGuest } from '../../assessment/assess.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { isTaskForGuest } from '../../cluster/tasks.ts'
@@ -7,7 +8,6 @@ import { type Check, type CheckAlert, type ClusterContext, DAY, type Finding, MI
 import { type JournalReading, readingKey } from '../frame/reading.ts'
 import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 import { keepFiringUntil } from '../nodes/persistent-faults.ts'
-import { awaitsSignOfLife } from './guest-stuck.ts'
 import { isLeftDown } from './losses.ts'
 
 type OomKill = {
@@ -151,7 +151,7 @@ const oomKilled: CheckAlert = {
     if (!isGuestListFresh(context)) return false
     const guest = findGuestById(context.model, subject)
     if (guest === undefined || isSilenced(guest)) return true
-    if (guest.running === true) return guest.row.uptimeS >= RECOVERED_AFTER_S && !awaitsSignOfLife(guest, context)
+    if (assessGuest(guest, context).condition === 'working') return guest.row.uptimeS >= RECOVERED_AFTER_S
     if (isLeftDown(guest, context)) return false
     return guest.running === false && shouldRun(guest) === false && elapsedMs(since, context.now) > DAY
   }),

@@ -1,3 +1,4 @@
+import { assessGuest } from '../../assessment/assess.ts'
 import { isLockInUse } from '../../cluster/guest-locks.ts'
 import { isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
@@ -8,7 +9,6 @@ import { elapsedMs, type Instant } from '../../time.ts'
 import { type Check, type CheckAlert, type ClusterContext, HOUR, MINUTE } from '../frame/check.ts'
 import { get, type Reading, type ReadResponse, tryGet } from '../frame/reading.ts'
 import { findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
-import { describeWait } from './guest-stuck.ts'
 
 export type FileSystem = { readonly mountPoint: string; readonly usedRatio: number }
 
@@ -139,10 +139,12 @@ export function describeRetirement(name: string, guest: GuestModel): string {
     : `The guest agent of ${name} is now disabled in its options.`
 }
 
-/** The misses of a hung VM stay on record after it continues, until its agent is asked again. */
-function isExplainedByHang(context: ClusterContext, guest: GuestModel): boolean {
+/** The misses of a guest that did not work stay on record after it has come back, until its agent is asked again. */
+function explainMisses(context: ClusterContext, guest: GuestModel): string | undefined {
+  if (assessGuest(guest, context).wait !== undefined) return 'The guest has not come back from a failure yet.'
   const record = findAgentRecord(context, guest)
-  return record !== undefined && context.evidence.wasReportedHung?.(guest.id, record.askedAt) === true
+  const wasHung = record !== undefined && context.evidence.wasReportedHung?.(guest.id, record.askedAt)
+  return wasHung ? 'The VM has been reported as hung.' : undefined
 }
 
 const agentDown: CheckAlert = {
@@ -160,9 +162,7 @@ const agentDown: CheckAlert = {
       .map((guest) => ({
         subject: guest.id,
         sentence: `The guest agent of ${formatGuestName(guest)} on ${guest.node} has stopped responding. The VM may be hung, or only its agent may have stopped.`,
-        suppressedBy: isExplainedByHang(context, guest)
-          ? 'The VM has been reported as hung.'
-          : describeWait(guest, context),
+        suppressedBy: explainMisses(context, guest),
       })),
   isKnown(context, subject) {
     const guest = findGuestById(context.model, subject)

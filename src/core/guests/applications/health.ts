@@ -12,7 +12,7 @@ import {
   type DownApplication,
   type GuestApplications,
 } from '../../state/features/applications.ts'
-import { addMs, elapsedMs, HOUR_MS, MINUTE_MS } from '../../time.ts'
+import { addMs, elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../time.ts'
 import { findAbsence, findAllowanceMs, mayBeOff } from './allowances.ts'
 import { COMMON_APPLICATIONS } from './ports.ts'
 import { findLoopStart, followInstability, LOOP_WINDOW_MS, STABLE_AFTER_MS } from './restart-loops.ts'
@@ -21,6 +21,8 @@ import { findLoopStart, followInstability, LOOP_WINDOW_MS, STABLE_AFTER_MS } fro
 
 /** An application that has not answered since its guest booted is given this long. */
 const SLOW_START_MS = 15 * MINUTE_MS
+/** However often its guest boots, an application is down once its probes have failed for this long in all. */
+const MAX_FAILING_MS = 20 * MINUTE_MS
 /** One answer does not end an outage, because an application that keeps crashing answers now and then. */
 const BACK_AFTER_MS = MINUTE_MS
 export const LEARNING_MS = HOUR_MS
@@ -88,18 +90,36 @@ export function recordReplies(
     const instability = mayBeStarting(guest, id)
       ? undefined
       : followInstability(before?.instability, { reply, since }, now)
-    if (reply.outcome === 'answered' || watchedIds.has(id)) health[id] = { reply, since, instability }
+    const earlierMs = since === before?.since ? before.earlierMs : measureFailingMs(guest, id)
+    if (reply.outcome === 'answered') health[id] = { reply, since, instability }
+    else if (watchedIds.has(id)) health[id] = { reply, since, earlierMs, instability }
   }
   return { ...observations, health, excuse: undefined }
 }
 
 /** After an excuse, an application has to fail, or to recover, for the usual time again. Its absence goes on. */
 export function recordExcuse(observations: ApplicationObservations, excuse: Hold): ApplicationObservations {
+  const { checkedAt } = observations
   const entries = Object.entries(observations.health).map(([id, health]) => [
     id,
-    health?.reply.outcome === 'failed' || health?.instability !== undefined ? { reply: health.reply } : health,
+    health?.reply.outcome === 'failed' || health?.instability !== undefined
+      ? { reply: health.reply, earlierMs: sumFailuresMs(health, checkedAt) }
+      : health,
   ])
   return { ...observations, health: Object.fromEntries(entries), excuse, backup: undefined }
+}
+
+function sumFailuresMs({ reply, since, earlierMs = 0 }: ApplicationHealth, until: Instant | undefined): number {
+  if (reply.outcome !== 'failed' || since === undefined || until === undefined) return earlierMs
+  return earlierMs + Math.max(0, elapsedMs(since, until))
+}
+
+/** Returns for how long the probes have failed since the last answer. A watchdog that has just started goes by the record. */
+export function measureFailingMs(guest: GuestApplications, id: string): number {
+  const { observations, now } = guest
+  const health = observations.health[id]
+  if (health !== undefined) return sumFailuresMs(health, now)
+  return Math.max(0, elapsedMs(findAbsence(guest, id)?.since ?? now, now))
 }
 
 /** A guest that has lost its address cannot be reached by its users either. Any other lack of an address proves nothing. */
@@ -158,14 +178,19 @@ export function findDown({ record }: GuestApplications, id: string): DownApplica
   return record.down.find((each) => each.id === id)
 }
 
-function mayBeStarting(guest: GuestApplications, id: string): boolean {
+export function mayBeStarting(guest: GuestApplications, id: string): boolean {
   return guest.uptimeMs < SLOW_START_MS && !hasAnsweredInThisRun(guest, id)
 }
 
 /** Reports whether the current probes prove that an application is down. */
 export function isProvenDown(guest: GuestApplications, id: string): boolean {
   const isLooping = findLoopStart(guest.observations.health[id], guest.now) !== undefined
-  return (hasKeptFailing(guest, id) || isLooping) && !mayBeOff(guest, id)
+  return (hasKeptFailing(guest, id) || isLooping || hasFailedAcrossBoots(guest, id)) && !mayBeOff(guest, id)
+}
+
+function hasFailedAcrossBoots(guest: GuestApplications, id: string): boolean {
+  if (findAllowanceMs(guest, id) !== undefined || measureOutcomeMs(guest, id, 'failed') === undefined) return false
+  return measureFailingMs(guest, id) >= MAX_FAILING_MS
 }
 
 /** Reports whether an application is down, and not just in a restart loop. Only that can justify a restart. */
@@ -202,9 +227,11 @@ export function updateRecord(
   )
   const down = watched.flatMap(({ id }) => followDown(guest, id, outagesMs) ?? [])
   const downIds = new Set(down.map(({ id }) => id))
-  const absences = watched
-    .filter(({ id }) => findAllowanceMs(guest, id) !== undefined)
-    .flatMap(({ id }) => (downIds.has(id) ? findAbsence(guest, id) : followAbsence(guest, id)) ?? [])
+  const absences = watched.flatMap(({ id }) => {
+    if (findAllowanceMs(guest, id) === undefined)
+      return (downIds.has(id) ? undefined : followSlowStart(guest, id)) ?? []
+    return (downIds.has(id) ? findAbsence(guest, id) : followAbsence(guest, id)) ?? []
+  })
   return {
     ...record,
     applications: [...record.applications, ...learned],
@@ -212,6 +239,13 @@ export function updateRecord(
     down,
     absences: absences.length === 0 ? undefined : absences,
   }
+}
+
+/** A long failure that is not an outage yet is stored, so that a restart of the watchdog does not begin its time again. */
+function followSlowStart(guest: GuestApplications, id: string): ApplicationAbsence | undefined {
+  const failingMs = measureFailingMs(guest, id)
+  if (failingMs < DOWN_AFTER_MS) return undefined
+  return findAbsence(guest, id) ?? { id, since: addMs(guest.now, -failingMs) }
 }
 
 /** An absence is stored only once another application would be down, so that a short failure costs no write. */

@@ -1,5 +1,5 @@
 import type { AlertNames } from '../../alert-catalog/names.ts'
-import { isWorthRinging } from '../../checks/guests/applications.ts'
+import { isWorthRinging } from '../../assessment/assess.ts'
 import type { Hold } from '../../codes.ts'
 import type {
   ApplicationReport,

@@ -1,7 +1,16 @@
 import type { Hold } from '../../codes.ts'
 import type { Application, ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
 import { findAllowanceMs } from './allowances.ts'
-import { findDown, isOnlyLooping, isProvenDown, listApplications, listLearning, listWatched } from './health.ts'
+import {
+  findDown,
+  isOnlyLooping,
+  isProvenDown,
+  listApplications,
+  listLearning,
+  listWatched,
+  mayBeStarting,
+  measureFailingMs,
+} from './health.ts'
 import { buildApplicationUrl, formatApplication } from './ports.ts'
 import { chooseProtocol, findShallowAnswer } from './protocols.ts'
 import { mayRestart, type WatchedGuest } from './restart-evidence.ts'
@@ -61,6 +70,8 @@ function toStatus(
     downAfterMs: findAllowanceMs(watched, id),
     isDownAfterConfigured: application.origin === 'configured' || watched.policy.downAfterMs !== undefined,
     isProvenDown: isProvenDown(watched, id),
+    failedForMs: measureFailingMs(watched, id),
+    isStarting: mayBeStarting(watched, id),
     isStalled: stall?.isReported,
     hungBackup: stall?.isDown &&
       stall.lostStorage && { storage: stall.lostStorage.name, sinceMs: Math.round(stall.since.wallMs) },

@@ -14,6 +14,7 @@ import { dropUnreportedStalls, recordBackupStorages } from './stalls.ts'
 // This file decides which applications of a guest are probed. Sleep and backups excuse only the unconfirmed ones.
 
 const WOKEN = { code: 'frozen', sentence: 'The guest has just woken up.' }
+const NO_FAILURES = { down: [], absences: undefined, stalls: undefined }
 
 export type ProbeScope = 'all' | 'confirmed' | 'none'
 
@@ -35,17 +36,17 @@ export function chooseScope(watched: WatchedGuest, surroundings: Surroundings): 
   const hasConfirmed = listConfirmed(watched).length > 0
   if (hasConfirmed && isOnlyAsleep(guest, surroundings))
     return { scope: 'confirmed', observations: { isAsleep: true, backup: undefined } }
+  if (isRetired(guest, surroundings))
+    return { scope: 'none', observations: { health: {}, excuse, backup: undefined }, record: NO_FAILURES }
   const excused = recordExcuse(observations, excuse)
   const upid = hasConfirmed ? findExcusingBackup(guest, surroundings)?.upid : undefined
-  if (upid === undefined) return { scope: 'none', observations: excused, record: endFailures(watched, surroundings) }
+  if (upid === undefined) return { scope: 'none', observations: excused, record: followFreeze(watched) }
   const known = observations.backup?.upid === upid ? observations.backup : { upid, failingSince: {} }
   const backup = recordBackupStorages(known, listNodeStorages(guest.node, surroundings.model), watched.now)
   return { scope: 'confirmed', observations: { ...excused, backup } }
 }
 
-/** Returns the changes to the record of a guest that is not probed. */
-function endFailures({ guest, record }: WatchedGuest, surroundings: Surroundings): ScopeChoice['record'] {
-  if (isRetired(guest, surroundings)) return { down: [], absences: undefined, stalls: undefined }
+function followFreeze({ guest, record }: WatchedGuest): ScopeChoice['record'] {
   return guest.frozen === undefined ? undefined : { stalls: dropUnreportedStalls(record) }
 }
 

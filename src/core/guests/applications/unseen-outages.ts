@@ -1,7 +1,7 @@
 import { isSilenced } from '../../cluster/guest-state.ts'
 import { findLastReboot, isLoss, SAME_EVENT_S } from '../../cluster/guest-stops.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
-import { getNodeTimes } from '../../cluster/node-times.ts'
+import { getNodeTimes, toWallMs } from '../../cluster/node-times.ts'
 import { runsWatchdog } from '../../dependencies/queries.ts'
 import { classifyAbsence } from '../../reboots/severity.ts'
 import { nodeToHostName } from '../../state/node-hosts.ts'
@@ -26,7 +26,7 @@ export function listUnseenOutages(guest: GuestModel, surroundings: Surroundings,
 
 function findCurrentLoss(guest: GuestModel, surroundings: Surroundings): Span | undefined {
   const stop = surroundings.facts.guestRuns?.[guest.id]?.stop
-  return isLoss(stop) ? { fromMs: toWallMs(guest, surroundings, stop.atS), untilMs: Infinity } : undefined
+  return isLoss(stop) ? { fromMs: toWallMs(surroundings.model, guest.node, stop.atS), untilMs: Infinity } : undefined
 }
 
 /** Returns the time from the node's last sign of life, if the guest went down with it. */
@@ -45,7 +45,10 @@ function findNodeFailure(guest: GuestModel, surroundings: Surroundings): Span | 
   if (cause === 'planned' || (cause === 'unknown' && !isOwnNode)) return undefined
   const startedS = nowS - measureRunMs(guest) / 1000
   const untilS = guest.running && isAfterBoot(startedS) ? startedS : bootedS
-  return { fromMs: toWallMs(guest, surroundings, reboot.lastLifeS), untilMs: toWallMs(guest, surroundings, untilS) }
+  return {
+    fromMs: toWallMs(surroundings.model, guest.node, reboot.lastLifeS),
+    untilMs: toWallMs(surroundings.model, guest.node, untilS),
+  }
 }
 
 /** Lists the times for which the power failure plan has stopped the guest. */
@@ -60,7 +63,3 @@ function listPlanStops(guest: GuestModel, { state, model, facts }: Surroundings)
 }
 
 const measureRunMs = ({ running, row, ageMs }: GuestModel) => (running ? row.uptimeS * 1000 + ageMs : 0)
-
-function toWallMs({ node }: GuestModel, { model }: Surroundings, atS: number): number {
-  return model.at.wallMs - (getNodeTimes(model, node).nowS - atS) * 1000
-}

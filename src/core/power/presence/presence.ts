@@ -1,9 +1,11 @@
+import type { ClusterModel } from '../../cluster/model-types.ts'
 import { hostsShutDownByPlan } from '../../queries/plan-progress.ts'
 import type { HostStop } from '../../state/features/evidence.ts'
 import type { RequestPurpose } from '../../state/features/power.ts'
 import type { PresenceState, Responsible } from '../../state/features/presence.ts'
 import { getHostRecord, getRoundState } from '../../state/initial.ts'
 import { memoizeByState } from '../../state/memoize.ts'
+import { nodeToHostName } from '../../state/node-hosts.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
 import type { State } from '../../state/types.ts'
@@ -217,4 +219,16 @@ export function findCondition(state: State, name: string): 'down' | 'not respond
   // The verdict stays `down` for the whole boot grace, although the host may have started its guests long ago.
   const hasBooted = bootingSince !== undefined && elapsedMs(bootingSince, observation.now) >= MAX_SERVICE_START_MS
   return hasBooted || wedgedRounds > 0 ? 'not responding' : 'down'
+}
+
+/**
+ * Reports whether the guests of a node have gone down with it. A node that is only offline may be cut off from the others,
+ * and one that only fails its probes may be cut off from the watchdog. Both still run their guests.
+ */
+export function isNodeDead(state: State, { cluster, nodes }: ClusterModel, node: string): boolean {
+  const host = nodeToHostName(state, cluster, node)
+  const { verdict, failures = 0 } = state.liveHosts[host] ?? {}
+  if ((verdict === 'up' && failures === 0) || findPresence(state, host)?.evidence === 'runs-watchdog') return false
+  const isOffline = nodes.some(({ name, online }) => name === node && online === false)
+  return findCondition(state, host) === 'down' || (failures > 0 && isOffline)
 }

@@ -1,6 +1,7 @@
 import { findReportedCondition, reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import { isAlert } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
+import { assessGuest as assess, findExcuse } from '../../assessment/assess.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
 import { awaitsSignOfLife, findWaitStartMs } from '../../checks/guests/guest-stuck.ts'
 import { awaitsGatedStart, findOutlook } from '../../checks/guests/losses.ts'
@@ -16,7 +17,7 @@ import { findAlertGuest, findCheckContext, listAlertGuests } from './site.ts'
 
 // An alert says that a guest has stopped. This file finds out who stopped it, and whether anything will start it.
 
-type GuestStanding = Pick<ProblemAlert, 'guestState' | 'downMs' | 'isHeldUp' | 'isBooting'>
+type GuestStanding = Pick<ProblemAlert, 'guestState' | 'downMs' | 'isHeldUp' | 'isBooting' | 'quiet'>
 
 /** With one of these holds, a guest only waits for its turn. */
 const QUEUE_HOLDS: readonly unknown[] = [undefined, 'task', 'starting', 'node-not-ready', 'unread']
@@ -25,6 +26,7 @@ const QUEUE_HOLDS: readonly unknown[] = [undefined, 'task', 'starting', 'node-no
 export function assessGuestAlert(site: Site, labels: Labels, startsMs: number): GuestStanding {
   const { alertname, cluster } = labels
   if (isAboutSleep(site, labels)) return { guestState: 'intended' }
+  if (isAlert(alertname, 'PveApplicationDown')) return assessApplicationAlert(site, labels)
   const isKill = isAlert(alertname, 'PveGuestOomKilled')
   if (findReportedCondition(alertname) === 'hung') return {}
   const context = reportsGuestDown(alertname) ? findCheckContext(site, cluster) : undefined
@@ -33,6 +35,13 @@ export function assessGuestAlert(site: Site, labels: Labels, startsMs: number): 
     isKill ? assessKill(site, guest, context, startsMs) : assessGuest(site, guest, context),
   )
   return standings.find(({ guestState }) => guestState !== 'returning') ?? standings[0] ?? {}
+}
+
+function assessApplicationAlert(site: Site, labels: Labels): GuestStanding {
+  const [guest, context] = [findAlertGuest(site, labels), findCheckContext(site, labels.cluster)]
+  const failures = guest && context ? assess(guest, context).applications : []
+  const failure = failures.find(({ application }) => application.id === labels.application)
+  return { quiet: failure && findExcuse(failure, 'quiets') }
 }
 
 /** The journal shows a kill before the list of guests does, and HA can restart a guest between two polls. */

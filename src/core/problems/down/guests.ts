@@ -6,13 +6,14 @@ import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.
 import { type GuestStop, isLoss } from '../../cluster/guest-stops.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { getDependencies, isWatchdogGuest } from '../../dependencies/queries.ts'
+import { isNodeDead } from '../../power/presence/presence.ts'
 import { isGuestPending } from '../../queries/plan-progress.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import { nodeToHostName } from '../../state/node-hosts.ts'
 import { guestKey } from '../../ups/guests/progress.ts'
 import type { ProblemAlert, Site } from '../types.ts'
 import { assessGuest } from './guest-alerts.ts'
-import { isBeingWorkedOn, isNodeDead } from './hosts.ts'
+import { isBeingWorkedOn } from './hosts.ts'
 import { findCheckContext, listAlertGuests } from './site.ts'
 import type { DownIndex, DownRecord, Observation } from './types.ts'
 
@@ -89,7 +90,7 @@ function findGuestCondition(
   const { model, evidence } = context
   if (guest.running === undefined && isWatchdogGuest(getDependencies(site.state), model.cluster, guest.id))
     return 'back'
-  if (guest.running === false || isNodeDead(site, model, guest.node)) return 'down'
+  if (guest.running === false || isNodeDead(site.state, model, guest.node)) return 'down'
   if (guest.running === undefined || guest.frozen === 'io-error') return 'unknown'
   if (hasRecord && evidence.guestRuns?.[guest.id]?.upMs === undefined) return 'unknown'
   return awaitsSignOfLife(guest, context) ? 'awaited' : 'back'

@@ -1,7 +1,6 @@
 import type { AlertNames } from '../../alert-catalog/names.ts'
-import type { ClusterModel } from '../../cluster/model-types.ts'
 import { getDependencies, listLostServices, listServices } from '../../dependencies/queries.ts'
-import { findCondition, findPresence, MAX_STOP_DURATION_MS } from '../../power/presence/presence.ts'
+import { MAX_STOP_DURATION_MS } from '../../power/presence/presence.ts'
 import { activeUpdateRun, currentHost } from '../../queries/active-update.ts'
 import { measureSinceMs } from '../../queries/clock-step.ts'
 import { hostsShutDownByPlan } from '../../queries/plan-progress.ts'
@@ -104,20 +103,6 @@ export function hasHungWithOwnHub({ state }: Site, { name, levels }: HostPolicy)
   const isLost = (device: string) =>
     [...lost.keys()].some(({ kind, name }) => kind === 'power-device' && name === device)
   return levels.length > 0 && levels.every((outlets) => outlets.some(({ device }) => isLost(device)))
-}
-
-/**
- * A node that is only offline may be cut off from the others, and one that only fails its probes may be cut off from
- * the watchdog. Both still run their guests.
- */
-export function isNodeDead(site: Site, { cluster, nodes }: ClusterModel, node: string): boolean {
-  const { state } = site
-  const host = nodeToHostName(state, cluster, node)
-  const { failures = 0 } = state.liveHosts[host] ?? {}
-  if ((isResponding(site, host) && failures === 0) || findPresence(state, host)?.evidence === 'runs-watchdog')
-    return false
-  const isOffline = nodes.some(({ name, online }) => name === node && online === false)
-  return findCondition(state, host) === 'down' || (failures > 0 && isOffline)
 }
 
 /** Reports whether the owner, or an update, is working on a host. */

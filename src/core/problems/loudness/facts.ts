@@ -24,7 +24,7 @@ export type OpenFacts = {
   readonly isAvailabilityAtStake: boolean
   /** True if the owner may have caused the failure on purpose. */
   readonly mayBeIntended: boolean
-  /** True if an application is down whose ring is held, because its owner is at the guest's console. */
+  /** True if a ring is held, because the owner is at the console of the guest. */
   readonly isOwnerAtConsole: boolean
   /** True if the message reminds the channel of an earlier post. */
   readonly isReminder: boolean
@@ -84,10 +84,7 @@ export function gatherOpenFacts(situation: ChannelSituation, { severity, isRemin
     unrung: listRings(situation, { channel, rings }).map(({ ground }) => ground),
     isAvailabilityAtStake: isAvailabilityAtStake(situation),
     mayBeIntended: cause.mayBeIntended === true,
-    isOwnerAtConsole:
-      members.some(
-        ({ alert }) => alert.name === 'PveApplicationDown' && alert.status === 'firing' && alert.stake === 'protection',
-      ) && !members.some(({ alert }) => alert.name === 'PveApplicationRestart' && alert.status === 'firing'),
+    isOwnerAtConsole: members.some(({ alert }) => alert.quiet?.code === 'console'),
     // An alert that has outlasted another problem begins this one with a reminder.
     isReminder: isReminder && postedMs > 0,
     hasCriticalAlertWorsened: worsened.some(({ stake, hasExtent }) => stake !== undefined && !hasExtent),

@@ -91,7 +91,7 @@ function toRingReasons(need: Need, situation: Situation, channel: string | undef
   switch (need.kind) {
     case 'overdue':
     case 'beyond-repair':
-      return ofRecord(need.record)
+      return isQuiet(need.record, members) ? [] : ofRecord(need.record)
     case 'cause':
       return [ofProblem]
     case 'repeats':
@@ -109,9 +109,13 @@ function toRingReasons(need: Need, situation: Situation, channel: string | undef
   }
 }
 
+function isQuiet({ alerts }: DownRecord, members: readonly ProblemMember[]): boolean {
+  return members.some(({ alert }) => alert.quiet !== undefined && alerts.includes(alert.fingerprint))
+}
+
 /** A failure that has stopped a guest counts even if its alert is a warning. */
-function isWorthRinging({ alert: { severity, stake, guestState, downMs } }: ProblemMember): boolean {
-  if (stake === 'protection' || guestState === 'intended') return false
+function isWorthRinging({ alert: { severity, stake, guestState, downMs, quiet } }: ProblemMember): boolean {
+  if (stake === 'protection' || guestState === 'intended' || quiet !== undefined) return false
   return isCriticalOrWorse(severity) || guestState === 'lost' || downMs !== undefined
 }
 

@@ -73,7 +73,10 @@ export type DownApplication = {
   readonly isLooping?: true
 }
 
-/** The current failure of an application that may be off for longer than usual. It outlasts excuses and restarts. */
+/**
+ * The current failure of an application that may be off for longer than usual, or whose guest has just booted. It outlasts
+ * excuses and restarts.
+ */
 export type ApplicationAbsence = {
   readonly id: string
   readonly since: Instant
@@ -229,6 +232,8 @@ export type ApplicationHealth = {
   readonly reply: ApplicationReply
   /** Since when every probe has had this outcome. An excuse ends a series of failures. */
   readonly since?: Instant
+  /** For how long the earlier series of failures since its last answer have lasted. */
+  readonly earlierMs?: number
   readonly instability?: Instability
 }
 
@@ -319,6 +324,10 @@ export type ApplicationStatus = Application & {
   readonly history?: readonly ApplicationPeriod[]
   /** Whether the current probes prove that it is down. */
   readonly isProvenDown: boolean
+  /** For how long its probes have failed since it last answered. The time in which it was not probed does not count. */
+  readonly failedForMs?: number
+  /** Set if it has not answered since a recent boot of its guest. */
+  readonly isStarting?: boolean
   /** Set if it has failed for too long during a backup, and has not answered since. */
   readonly isStalled?: boolean
   /** Set if it has failed during a backup that has lost its storage, and has not answered since. */

@@ -1,0 +1,86 @@
+import type { GuestModel } from '../cluster/model-types.ts'
+import type { ApplicationReport, ApplicationStatus } from '../state/features/applications.ts'
+import { addMs, MINUTE_MS } from '../time.ts'
+import type { Standing } from './condition.ts'
+import { findConsoleExcuse, findStartExcuse, keepCurrent } from './excuses.ts'
+import type { ApplicationFailure, Excuse, GuestFacts } from './types.ts'
+
+// This file says which of a guest's dead applications ring, and what excuses them.
+
+/** However its restart is delayed, an application rings once its probes have failed for this long. */
+const RESTART_PATIENCE_MS = 29 * MINUTE_MS
+/** An application gets this long after its guest's first sign of life, even if the boot was stuck until then. */
+const AFTER_SIGN_MS = 2.5 * MINUTE_MS
+
+/** An application without a choice may have been removed, so it rings only if restarts have not helped. */
+export function isWorthRinging(
+  { restart, restartHold }: Pick<ApplicationReport, 'restartHold'> & { readonly restart?: { readonly stage: string } },
+  { origin, isRingDeclined }: ApplicationStatus,
+): boolean {
+  if (origin !== 'found') return true
+  return !isRingDeclined && (restart?.stage === 'failed' || restartHold?.code === 'daily-budget')
+}
+
+export function listApplicationFailures(
+  guest: GuestModel,
+  standing: Standing,
+  report: ApplicationReport,
+  facts: GuestFacts,
+): ApplicationFailure[] {
+  return report.applications.flatMap((application) => {
+    if (application.state !== 'down' || application.down === undefined) return []
+    const { sinceMs } = application.down
+    const rings = isWorthRinging(report, application)
+    const excuses = [
+      findGuestExcuse(guest, standing, facts),
+      findRestartExcuse(report, application, facts),
+      findProbeExcuse(guest, report, application, facts),
+      rings && report.restart === undefined ? findConsoleExcuse(guest, sinceMs, sinceMs, facts) : undefined,
+    ]
+    return { application, sinceMs, rings, excuses: keepCurrent(excuses, facts) }
+  })
+}
+
+/** A guest and its applications fail as one, and the guest has alerts of its own. */
+function findGuestExcuse(
+  guest: GuestModel,
+  { condition, cause, stop }: Standing,
+  facts: GuestFacts,
+): Excuse | undefined {
+  if (condition === 'working') {
+    const hasJustBooted = facts.evidence.wasReportedHung?.(guest.id, addMs(facts.now, -AFTER_SIGN_MS))
+    return hasJustBooted ? { code: 'settling', sentence: 'The guest has only just come back.' } : undefined
+  }
+  // Only the alert about its application tells of a guest that has gone to sleep, or that a restart has left off.
+  if ((condition === 'frozen' && cause === 'person') || stop?.cause === 'restart') return undefined
+  return { code: 'guest', sentence: 'The guest itself does not work.' }
+}
+
+function findRestartExcuse(
+  { restart }: ApplicationReport,
+  { down, failedForMs = 0 }: ApplicationStatus,
+  { now }: GuestFacts,
+): Excuse | undefined {
+  if (restart === undefined || restart.stage === 'failed' || (down?.sinceMs ?? 0) >= restart.announcedMs)
+    return undefined
+  const sinceMs = restart.announcedMs
+  // The owner knows of a restart that they have ordered or cancelled.
+  if (restart.isOrdered || restart.stage === 'cancelled')
+    return { code: 'repair', sentence: 'The guest is being restarted.', sinceMs }
+  const untilMs = now.wallMs + RESTART_PATIENCE_MS - failedForMs
+  return { code: 'repair', sentence: 'A restart has been announced.', sinceMs, untilMs }
+}
+
+function findProbeExcuse(
+  guest: GuestModel,
+  { restart, excuse }: ApplicationReport,
+  { isProvenDown, isStarting, failedForMs = 0 }: ApplicationStatus,
+  facts: GuestFacts,
+): Excuse | undefined {
+  // Its time is over, unless it has begun to answer.
+  if (restart?.stage === 'failed' && failedForMs > 0) return undefined
+  if (!isProvenDown)
+    return { code: 'settling', sentence: excuse?.sentence ?? 'The application is being given time to recover.' }
+  const isRestartLate = restart !== undefined && failedForMs >= RESTART_PATIENCE_MS
+  return isStarting && !isRestartLate ? { ...findStartExcuse(guest, facts), code: 'settling' } : undefined
+}

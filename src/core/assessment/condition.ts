@@ -1,0 +1,102 @@
+import { wasTurnedOff } from '../cluster/guest-runs.ts'
+import { isSilenced, shouldRun } from '../cluster/guest-state.ts'
+import { type GuestStop, isLoss } from '../cluster/guest-stops.ts'
+import { findPowerTask } from '../cluster/guest-tasks.ts'
+import type { GuestModel } from '../cluster/model-types.ts'
+import { getNodeTimes, isStatusFromLastBoot, toWallMs } from '../cluster/node-times.ts'
+import { measurePausesS } from '../state/features/guests.ts'
+import { MINUTE_MS, skipStep } from '../time.ts'
+import type { BootWait, GuestAssessment, GuestCause, GuestFacts } from './types.ts'
+
+// This file finds out what a guest itself is doing, and why.
+
+/** The alert about a stuck guest waits one more minute, and so fires just before its problem rings. */
+const STUCK_AFTER_MS = 13.5 * MINUTE_MS
+/** A guest that is first seen running long after its failure still gets this long to boot. */
+const BOOT_GRACE_MS = 4 * MINUTE_MS
+const EARLY_BOOT_MS = 5 * MINUTE_MS
+
+export type Standing = Pick<GuestAssessment, 'condition' | 'failedMs' | 'cause' | 'stop' | 'stoppedMs' | 'wait'>
+
+export function findStanding(guest: GuestModel, facts: GuestFacts): Standing {
+  const { model, evidence } = facts
+  const { stop, stoppedMs } = evidence.guestRuns?.[guest.id] ?? {}
+  const stopped = stop && { stop, ...explainStop(guest, stop, facts) }
+  if (isStopped(guest, facts)) return { condition: 'stopped', stoppedMs, ...stopped }
+  const wait = findWait(guest, facts)
+  // Proxmox lists the guests of a dead node as running for a while, and again just after its boot.
+  if (evidence.isNodeDead?.(guest.node, model)) return { condition: 'node-down', stoppedMs, wait, ...stopped }
+  if (guest.running === undefined || isStatusFromLastBoot(guest, model))
+    return { condition: 'unknown', stoppedMs, wait, ...stopped }
+  if (guest.frozen !== undefined) return { condition: 'frozen', wait, ...explainFreeze(guest, facts) }
+  const hang = evidence.findHang?.(guest.id)
+  if (hang !== undefined) return { condition: 'hung', cause: 'failure', failedMs: hang.outageMs, wait }
+  if (wait === undefined) return { condition: 'working' }
+  return { condition: isStuck(wait, facts) ? 'stuck' : 'booting', cause: 'failure', failedMs: wait.sinceMs, wait }
+}
+
+function isStopped(guest: GuestModel, facts: GuestFacts): boolean {
+  return guest.running === false || isStranded(guest, facts) || isStartedOnlyForBackup(guest, facts)
+}
+
+/**
+ * Reports whether HA cannot move the guest away from a node that was left off. No alert about the node covers this,
+ * because the node is expected to be away.
+ */
+export function isStranded({ node, ha }: GuestModel, { evidence }: GuestFacts): boolean {
+  return (ha?.state === 'recovery' || ha?.state === 'freeze') && evidence.nodesLeftOff?.includes(node) === true
+}
+
+/** Proxmox starts the process of a stopped VM to read its disks, but does not let it boot. */
+function isStartedOnlyForBackup({ id, type, running, frozen, lock }: GuestModel, { evidence }: GuestFacts): boolean {
+  if (type !== 'qemu' || running !== true || lock !== 'backup') return false
+  return frozen === 'prelaunch' || evidence.guestRuns?.[id]?.stoppedMs !== undefined
+}
+
+function explainStop(guest: GuestModel, stop: GuestStop, { model }: GuestFacts): Pick<Standing, 'cause' | 'failedMs'> {
+  const { bootedS = 0 } = getNodeTimes(model, guest.node)
+  return {
+    cause: findStopCause(guest, stop, bootedS),
+    failedMs: toWallMs(model, guest.node, Math.max(stop.atS, bootedS)),
+  }
+}
+
+function findStopCause(guest: GuestModel, stop: GuestStop, bootedS: number): GuestCause | undefined {
+  if (isLoss(stop)) return 'failure'
+  if (stop.cause === 'update') return 'plan'
+  if (stop.cause === 'unknown' || stop.isDoubtful) return 'unexplained'
+  if (stop.cause === 'ha') return undefined
+  // A stop before the node's last boot does not explain why the boot has left the guest off.
+  return stop.atS >= bootedS || shouldRun(guest) === false ? 'person' : undefined
+}
+
+function explainFreeze(guest: GuestModel, facts: GuestFacts): Pick<Standing, 'cause' | 'failedMs' | 'stop'> {
+  if (guest.frozen === 'suspended') return { cause: 'person' }
+  const { model, evidence } = facts
+  const run = evidence.guestRuns?.[guest.id]
+  // The guest's record knows of a pause for longer than the cluster's task list.
+  const task = run === undefined ? findPowerTask(model.tasks, guest.vmid) : run.task
+  const isPause = guest.frozen === 'paused' && task?.kind === 'pause'
+  const stop: GuestStop | undefined =
+    run?.stop ?? (isPause ? { cause: 'person', atS: task.startS, user: task.user } : undefined)
+  return stop === undefined ? { cause: 'unexplained' } : { stop, ...explainStop(guest, stop, facts) }
+}
+
+function findWait(guest: GuestModel, { evidence, model }: GuestFacts): BootWait | undefined {
+  const run = evidence.guestRuns?.[guest.id]
+  const wait = evidence.findSignWait?.(guest.id, run, model)
+  if (wait === undefined || guest.running !== true || isSilenced(guest) || wasTurnedOff(run)) return undefined
+  const startedMs = skipStep(run?.startedMs ?? 0, evidence.clockStep)
+  return {
+    signs: wait.kinds,
+    sinceMs: Math.max(toWallMs(model, guest.node, wait.sinceS), startedMs + BOOT_GRACE_MS - STUCK_AFTER_MS),
+    pausedMs: measurePausesS(wait, getNodeTimes(model, guest.node).nowS) * 1000,
+    isPaused: guest.frozen === undefined && wait.pausedS !== undefined,
+    isAsked: !wait.isInferred,
+    isEarly: guest.row.uptimeS * 1000 < EARLY_BOOT_MS,
+  }
+}
+
+function isStuck({ isAsked, isPaused, sinceMs, pausedMs }: BootWait, { now }: GuestFacts): boolean {
+  return isAsked && !isPaused && now.wallMs - sinceMs - pausedMs >= STUCK_AFTER_MS
+}
