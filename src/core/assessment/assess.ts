@@ -1,4 +1,4 @@
-import { shouldRun } from '../cluster/guest-state.ts'
+import { isManagedByHa, shouldRun } from '../cluster/guest-state.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
 import { type Instant, MINUTE_MS } from '../time.ts'
@@ -37,6 +37,8 @@ export function assessGuest(guest: GuestModel, facts: GuestFacts): GuestAssessme
 
 /** The owner of a guest with "Start at boot" expects it to come back with its node. */
 function isLeftOff(guest: GuestModel, { cause, stop }: Standing): boolean {
+  // The request to HA is known before the stop, and also while the guest's node is away.
+  if (isManagedByHa(guest) && shouldRun(guest) === false && guest.running !== true) return cause !== 'failure'
   return cause === 'person' && stop !== undefined && (stop.cause !== 'node-stop' || shouldRun(guest) === false)
 }
 

@@ -5,7 +5,7 @@ import { createClusterContext } from '../../checks/frame/context.ts'
 import { buildClusterModel } from '../../cluster/model.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../state/initial.ts'
-import { assessGuestAlert } from './guest-alerts.ts'
+import { findAlertStanding } from './guest-alerts.ts'
 
 test.each([{ cause: 'person', user: 'anna@pve' }, { cause: 'person', isKeptOff: true }, { cause: 'node-stop' }])(
   'the stop %j is intended only if it came after the boot of the node',
@@ -17,7 +17,7 @@ test.each([{ cause: 'person', user: 'anna@pve' }, { cause: 'person', isKeptOff: 
       const atS = getNodeTimes(model, 'pve1').bootedS + afterBootS
       const guestRuns = { 'qemu/100': { node: 'pve1', stop: { ...stop, atS } } }
       const getCheckContext = () => createClusterContext(model, { evidence: { guestRuns } })
-      return assessGuestAlert({ state, now: NOW, clusters: [model], getCheckContext }, labels, NOW.wallMs).guestState
+      return findAlertStanding({ state, now: NOW, clusters: [model], getCheckContext }, labels, NOW.wallMs).guestState
     }
     expect([-5, 5].map(assess)).toEqual([undefined, 'intended'])
   },

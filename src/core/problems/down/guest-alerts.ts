@@ -1,21 +1,19 @@
-import { findReportedCondition, reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
+import { findReportedCondition, isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import { isAlert } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
-import { assessGuest as assess, findExcuse } from '../../assessment/assess.ts'
+import { type AssessedGuest, assessGuest, findExcuse } from '../../assessment/assess.ts'
+import type { GuestAssessment } from '../../assessment/types.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
-import { awaitsSignOfLife, findWaitStartMs } from '../../checks/guests/guest-stuck.ts'
 import { awaitsGatedStart, findOutlook } from '../../checks/guests/losses.ts'
 import { findLastKillMs } from '../../checks/guests/oom-kills.ts'
-import { isLoss } from '../../cluster/guest-stops.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
-import { getNodeTimes } from '../../cluster/node-times.ts'
 import { measureSinceMs } from '../../queries/clock-step.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import { MINUTE_MS } from '../../time.ts'
 import type { GuestState, ProblemAlert, Site } from '../types.ts'
 import { findAlertGuest, findCheckContext, listAlertGuests } from './site.ts'
 
-// An alert says that a guest has stopped. This file finds out who stopped it, and whether anything will start it.
+// An alert says that a guest does not work. This file adds what its assessment says, and whether anything will start it.
 
 type GuestStanding = Pick<ProblemAlert, 'guestState' | 'downMs' | 'isHeldUp' | 'isBooting' | 'quiet'>
 
@@ -23,57 +21,62 @@ type GuestStanding = Pick<ProblemAlert, 'guestState' | 'downMs' | 'isHeldUp' | '
 const QUEUE_HOLDS: readonly unknown[] = [undefined, 'task', 'starting', 'node-not-ready', 'unread']
 
 /** Returns nothing for other alerts, and if the guest's state is not known. */
-export function assessGuestAlert(site: Site, labels: Labels, startsMs: number): GuestStanding {
+export function findAlertStanding(site: Site, labels: Labels, startsMs: number): GuestStanding {
   const { alertname, cluster } = labels
   if (isAboutSleep(site, labels)) return { guestState: 'intended' }
-  if (isAlert(alertname, 'PveApplicationDown')) return assessApplicationAlert(site, labels)
-  const isKill = isAlert(alertname, 'PveGuestOomKilled')
-  if (findReportedCondition(alertname) === 'hung') return {}
-  const context = reportsGuestDown(alertname) ? findCheckContext(site, cluster) : undefined
+  const context = findReportedCondition(alertname) && findCheckContext(site, cluster)
   if (context === undefined) return {}
-  const standings = listAlertGuests(site, labels).map((guest) =>
-    isKill ? assessKill(site, guest, context, startsMs) : assessGuest(site, guest, context),
-  )
+  const standings = listAlertGuests(site, labels).map((guest): GuestStanding => {
+    const assessment = assessGuest(guest, context)
+    const { application } = labels
+    const subject = application === undefined ? assessment : findApplicationFailure(assessment, application)
+    const quiet = subject && findExcuse(subject, 'quiets')
+    return { quiet, ...findReturn(site, { ...assessment, guest }, context, { labels, startsMs }) }
+  })
   return standings.find(({ guestState }) => guestState !== 'returning') ?? standings[0] ?? {}
 }
 
-function assessApplicationAlert(site: Site, labels: Labels): GuestStanding {
-  const [guest, context] = [findAlertGuest(site, labels), findCheckContext(site, labels.cluster)]
-  const failures = guest && context ? assess(guest, context).applications : []
-  const failure = failures.find(({ application }) => application.id === labels.application)
-  return { quiet: failure && findExcuse(failure, 'quiets') }
+const findApplicationFailure = ({ applications }: GuestAssessment, id: string) =>
+  applications.find(({ application }) => application.id === id)
+
+/** A start is no remedy for a hang or a dead application. The owner of a guest that a reboot has left off did not mean that. */
+function findReturn(
+  site: Site,
+  assessed: AssessedGuest,
+  context: ClusterContext,
+  { labels: { alertname }, startsMs }: Pick<ProblemAlert, 'labels' | 'startsMs'>,
+): GuestStanding {
+  if (isApplicationAlert(alertname) || isAlert(alertname, 'ProxmoxGuestHung', 'PveGuestOffAfterReboot')) return {}
+  if (isAlert(alertname, 'PveGuestOomKilled')) return followKill(site, assessed, context, startsMs)
+  return toStanding(site, assessed, context)
 }
 
 /** The journal shows a kill before the list of guests does, and HA can restart a guest between two polls. */
-function assessKill(site: Site, guest: GuestModel, context: ClusterContext, startsMs: number): GuestStanding {
-  const { stoppedMs = 0 } = context.evidence.guestRuns?.[guest.id] ?? {}
+function followKill(site: Site, assessed: AssessedGuest, context: ClusterContext, startsMs: number): GuestStanding {
+  const { guest, stoppedMs = 0, wait } = assessed
   const downMs = Math.max(startsMs, stoppedMs, findLastKillMs(context, guest.id) ?? 0)
   const sinceKillMs = measureSinceMs(site, downMs)
-  if (awaitsSignOfLife(guest, context)) return { guestState: 'returning', downMs }
+  if (wait !== undefined) return { guestState: 'returning', downMs }
   if (guest.running && guest.row.uptimeS * 1000 < sinceKillMs + MINUTE_MS) return { guestState: 'back', downMs }
-  const { guestState } = assessGuest(site, guest, context)
+  const { guestState } = toStanding(site, assessed, context)
   const isUndecided =
     guestState === undefined || guestState === 'back' || (guestState === 'unexplained' && sinceKillMs < MINUTE_MS)
   return { guestState: isUndecided ? 'returning' : guestState, downMs }
 }
 
-export function assessGuest(site: Site, guest: GuestModel, context: ClusterContext): GuestStanding {
-  const stop = context.evidence.guestRuns?.[guest.id]?.stop
-  if (guest.frozen === undefined && awaitsSignOfLife(guest, context))
-    return { guestState: 'returning', downMs: findWaitStartMs(guest, context), isBooting: true }
-  if (stop === undefined) return guest.running && guest.frozen === undefined ? { guestState: 'back' } : {}
-  const { nowS, bootedS = 0 } = getNodeTimes(context.model, guest.node)
-  const downMs = context.model.at.wallMs - (nowS - Math.max(stop.atS, bootedS)) * 1000
+export function toStanding(site: Site, assessed: AssessedGuest, context: ClusterContext): GuestStanding {
+  const { guest, condition, cause, stop, wait, failedMs: downMs } = assessed
+  if (condition === 'working') return { guestState: 'back' }
+  if (wait !== undefined && condition !== 'frozen')
+    return { guestState: 'returning', downMs: wait.sinceMs, isBooting: true }
+  if (stop === undefined) return {}
   if (awaitsGatedStart(guest, context))
     return { guestState: 'returning', downMs, isHeldUp: context.boots[guest.node]?.gate === 'closed' }
+  if (cause === 'person') return { guestState: 'intended' }
+  if (cause === 'unexplained') return { guestState: 'unexplained' }
+  if (cause !== 'failure') return {}
   const hold = site.state.guestRepairs[`${context.model.cluster}/${guest.id}`]?.hold
-  if (isLoss(stop))
-    return { guestState: predictLoss(site, guest, context), downMs, isHeldUp: !QUEUE_HOLDS.includes(hold?.code) }
-  // A stop before the node's last boot does not explain why the boot has left the guest off.
-  const hasTask = stop.cause === 'node-stop' || stop.user !== undefined || stop.isKeptOff
-  if (stop.isDoubtful) return { guestState: 'unexplained' }
-  if (hasTask && stop.atS >= bootedS) return { guestState: 'intended' }
-  return stop.cause === 'unknown' ? { guestState: 'unexplained' } : {}
+  return { guestState: predictLoss(site, guest, context), downMs, isHeldUp: !QUEUE_HOLDS.includes(hold?.code) }
 }
 
 function predictLoss({ state }: Site, guest: GuestModel, context: ClusterContext): GuestState {

@@ -1,18 +1,17 @@
 import { reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
+import { type AssessedGuest, assessGuest } from '../../assessment/assess.ts'
+import type { GuestAssessment } from '../../assessment/types.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
-import { awaitsSignOfLife, isSilentWhenAsked, isWaitPaused, measurePausesMs } from '../../checks/guests/guest-stuck.ts'
 import { wasRunningOn } from '../../cluster/guest-runs.ts'
-import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
-import { type GuestStop, isLoss } from '../../cluster/guest-stops.ts'
+import { isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { getDependencies, isWatchdogGuest } from '../../dependencies/queries.ts'
-import { isNodeDead } from '../../power/presence/presence.ts'
 import { isGuestPending } from '../../queries/plan-progress.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import { nodeToHostName } from '../../state/node-hosts.ts'
 import { guestKey } from '../../ups/guests/progress.ts'
 import type { ProblemAlert, Site } from '../types.ts'
-import { assessGuest } from './guest-alerts.ts'
+import { toStanding } from './guest-alerts.ts'
 import { isBeingWorkedOn } from './hosts.ts'
 import { findCheckContext, listAlertGuests } from './site.ts'
 import type { DownIndex, DownRecord, Observation } from './types.ts'
@@ -20,11 +19,12 @@ import type { DownIndex, DownRecord, Observation } from './types.ts'
 // This file finds the guests that are down.
 
 /**
+ * How far a guest has come back, which is all that a problem needs to know of its condition.
  * - `down`: the guest is stopped, or its node is dead.
  * - `awaited`: it has been started, but has not shown a sign of life yet.
  * - `unknown`: its status cannot be read, or does not show that it works.
  */
-export type GuestCondition = 'back' | 'down' | 'awaited' | 'unknown'
+export type GuestProgress = 'back' | 'down' | 'awaited' | 'unknown'
 
 type Evidence = {
   readonly site: Site
@@ -53,9 +53,10 @@ export function observeGuests(
       return [...known.values()].filter(({ key }) => key.startsWith(toGuestRecordKey(cluster, '')))
     return guests.flatMap((guest) => {
       const key = toGuestRecordKey(cluster, guest.id)
-      const condition = findGuestCondition(site, guest, context, known.has(key))
+      const assessment = assessGuest(guest, context)
+      const progress = findProgress(site, guest, assessment, context, known.has(key))
       // Only the instance that asks a guest for its signs may raise an alarm about their absence.
-      if (condition === 'back' || (condition === 'awaited' && !isSilentWhenAsked(guest, context))) return []
+      if (progress === 'back' || (progress === 'awaited' && !assessment.wait?.isAsked)) return []
       const host = nodeToHostName(site.state, cluster, guest.node)
       const evidence = {
         site,
@@ -64,7 +65,7 @@ export function observeGuests(
         known: known.get(key),
         reports: reports.get(key) ?? [],
       }
-      return observeGuest(guest, key, host, evidence) ?? []
+      return observeGuest({ ...assessment, guest }, key, host, evidence) ?? []
     })
   })
 }
@@ -80,46 +81,47 @@ function indexReports(site: Site, alerts: readonly ProblemAlert[]): ReadonlyMap<
   return reports
 }
 
-/** Proxmox lists the guests of a dead node as running for a while, and again just after its boot. */
-function findGuestCondition(
+/** A guest that has hung or frozen on its way back keeps its record. */
+function findProgress(
   site: Site,
   guest: GuestModel,
-  context: ClusterContext,
+  { condition, cause, wait }: GuestAssessment,
+  { model }: ClusterContext,
   hasRecord: boolean,
-): GuestCondition {
-  const { model, evidence } = context
+): GuestProgress {
   if (guest.running === undefined && isWatchdogGuest(getDependencies(site.state), model.cluster, guest.id))
     return 'back'
-  if (guest.running === false || isNodeDead(site.state, model, guest.node)) return 'down'
-  if (guest.running === undefined || guest.frozen === 'io-error') return 'unknown'
-  if (hasRecord && evidence.guestRuns?.[guest.id]?.upMs === undefined) return 'unknown'
-  return awaitsSignOfLife(guest, context) ? 'awaited' : 'back'
+  if (condition === 'stopped' || condition === 'node-down') return 'down'
+  if (condition === 'unknown' || guest.frozen === 'io-error') return 'unknown'
+  if (wait !== undefined) return 'awaited'
+  return hasRecord && condition !== 'working' && cause !== 'person' ? 'unknown' : 'back'
 }
 
 /**
  * A guest with a record is missing. One without a record is not thereby back: it may be unread, or may have stayed off
  * after planned work. If it was shut down with its node, it is missing only if it should have started at boot.
  */
-export function assessReturn(site: Site, guest: GuestModel, context: ClusterContext, hasRecord: boolean) {
-  const condition = findGuestCondition(site, guest, context, hasRecord)
-  const isLeftOff = context.evidence.guestRuns?.[guest.id]?.stop?.cause === 'node-stop' && shouldRun(guest) === false
-  return { condition, isMissing: condition !== 'back' && (hasRecord || !isLeftOff) }
+export function followReturn(site: Site, assessed: AssessedGuest, context: ClusterContext, hasRecord: boolean) {
+  const progress = findProgress(site, assessed.guest, assessed, context, hasRecord)
+  const isOffWithNode = assessed.isLeftOff && assessed.stop?.cause === 'node-stop'
+  return { progress, isMissing: progress !== 'back' && (hasRecord || !isOffWithNode) }
 }
 
-function observeGuest(guest: GuestModel, key: string, host: string, evidence: Evidence): Observation | undefined {
+function observeGuest(assessed: AssessedGuest, key: string, host: string, evidence: Evidence): Observation | undefined {
+  const { guest, isLeftOff, cause, wait } = assessed
   const { site, context, downHost, known, reports } = evidence
   const run = context.evidence.guestRuns?.[guest.id]
   const isByPlan = isStoppedByPlan(guest, evidence)
-  if (guest.template || isSilenced(guest) || (!isByPlan && isStoppedOnPurpose(guest, run?.stop))) return undefined
+  if (guest.template || isSilenced(guest) || (!isByPlan && (isLeftOff || cause === 'plan'))) return undefined
   if (!isByPlan && downHost === undefined && reports.length === 0 && isBeingWorkedOn(site, host)) return undefined
-  const { guestState, downMs } = assessGuest(site, guest, context)
+  const { guestState, downMs } = toStanding(site, assessed, context)
   const current = {
     key,
     kind: 'guest',
     repair: guestState === 'lost' ? 'none' : 'expected',
     alerts: reports.map(({ fingerprint }) => fingerprint),
-    isUnprobed: isWaitPaused(guest, context) || undefined,
-    excusedMs: measurePausesMs(guest, context),
+    isUnprobed: wait?.isPaused || undefined,
+    excusedMs: wait?.pausedMs,
   } as const
   if (known !== undefined) return { ...known, ...current }
   if (downHost !== undefined && wasRunningOn(run, guest.node, downHost.sinceMs)) return { ...downHost, ...current }
@@ -131,11 +133,6 @@ function observeGuest(guest: GuestModel, key: string, host: string, evidence: Ev
 function isStoppedByPlan({ id }: GuestModel, { site, context }: Evidence): boolean {
   const progress = activePowerOutage(site.state)?.guests[guestKey({ cluster: context.model.cluster, guest: id })]
   return progress !== undefined && !progress.isUnwanted && isGuestPending(progress)
-}
-
-function isStoppedOnPurpose(guest: GuestModel, stop: GuestStop | undefined): boolean {
-  if (stop?.cause === 'person' || stop?.cause === 'update') return true
-  return shouldRun(guest) === false && (stop?.cause === 'node-stop' || (isManagedByHa(guest) && !isLoss(stop)))
 }
 
 /** Returns the time of an unexpected reboot since which the guest has not been seen running. */

@@ -20,7 +20,7 @@ import { listAlertRecords } from '../../state/rows.ts'
 import { wordForSingleNode } from '../../state/single-node.ts'
 import type { State } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
-import { assessGuestAlert, isAboutSleep } from '../down/guest-alerts.ts'
+import { findAlertStanding, isAboutSleep } from '../down/guest-alerts.ts'
 import { findAlertGuest, findCheckContext, findClusterModel } from '../down/site.ts'
 import { stripClusterName } from '../format.ts'
 import type { ProblemAlert } from '../types.ts'
@@ -89,7 +89,7 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
     ...(record?.raised?.facts?.extent !== undefined && { hasExtent: true }),
     ...(source === 'own' && site !== undefined && isAboutAbsentServer(site, labels) && { maySleep: true }),
     ...(source === 'own' && site !== undefined && describeAlertGuest(site, labels)),
-    ...(source === 'own' && site !== undefined && status === 'firing' && assessGuestAlert(site, labels, startsMs)),
+    ...(source === 'own' && site !== undefined && status === 'firing' && findAlertStanding(site, labels, startsMs)),
   })
   return rewordRestart(adviseSurvivor(rewordFullDisk(alert, site), site), site)
 }
@@ -285,7 +285,7 @@ function recordToProblemAlert(
       shortenAlertText(firedAlert?.summary ?? condition.summary(context, subject, record), site),
     description: raised === undefined ? '' : shortenAlertText(condition.describe(context, subject, record), site),
     startsMs: Math.round(since.wallMs),
-    ...assessGuestAlert(site, labels, since.wallMs),
+    ...findAlertStanding(site, labels, since.wallMs),
     guestTitle: describeAlertGuest(site, labels).guestTitle,
   })
 }

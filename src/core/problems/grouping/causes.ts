@@ -4,6 +4,7 @@ import { severityRank } from '../../alert-catalog/severity.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import { computeFingerprint } from '../../alerts/fingerprint.ts'
 import { BUILT_IN_ALERTS } from '../../alerts/own/catalog.ts'
+import { assessGuest } from '../../assessment/assess.ts'
 import { isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import { findMissingStorage } from '../../cluster/storage-problems.ts'
 import { API_SERVICES } from '../../cluster/types.ts'
@@ -437,7 +438,8 @@ function describeStoppedGuest(site: ProblemContext, alert: ProblemAlert): Cause 
   const hasRung = site.down?.records.some(({ alerts, woken }) => woken.length > 0 && alerts.includes(alert.fingerprint))
   if (hasRung) return { ...cause, id: `alert/lost/${cluster}`, kind: 'group' }
   if (!cause.mayBeIntended) return undefined
-  const { stoppedMs = 0, stop } = findCheckContext(site, cluster)?.evidence.guestRuns?.[guest] ?? {}
+  const [stopped, context] = [findAlertGuest(site, labels), findCheckContext(site, cluster)]
+  const { stoppedMs = 0, stop } = stopped && context ? assessGuest(stopped, context) : {}
   // A shutdown keeps its problem if a later start fails.
   const group = stop?.cause === 'unknown' ? 'unexplained' : 'intended'
   return { ...cause, id: `alert/${group}/${cluster}/${Math.floor(stoppedMs / STOP_PERIOD_MS)}`, kind: 'group' }

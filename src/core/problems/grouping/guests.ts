@@ -1,7 +1,8 @@
 import { compareSeverity } from '../../alert-catalog/severity.ts'
+import { assessGuest } from '../../assessment/assess.ts'
+import type { BootWait, GuestAssessment } from '../../assessment/types.ts'
 import { buildFailoverFacts } from '../../checks/cluster/failover-readings.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
-import { hasHadTimeToBoot, isSilentWhenAsked, isWaitPaused } from '../../checks/guests/guest-stuck.ts'
 import { awaitsGatedStart, findOutlook, isLeftDown } from '../../checks/guests/losses.ts'
 import { recallGuest, wasRunningOn } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
@@ -14,7 +15,7 @@ import { isReportedDown } from '../../queries/guest-reports.ts'
 import type { RepairOutlook } from '../../state/features/guest-repairs.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
-import { assessReturn, type GuestCondition, toGuestRecordKey } from '../down/guests.ts'
+import { followReturn, type GuestProgress, toGuestRecordKey } from '../down/guests.ts'
 import { findCheckContext, hostToNodeName } from '../down/site.ts'
 import type { DownList } from '../down/types.ts'
 import { formatNameList } from '../format.ts'
@@ -29,7 +30,8 @@ export type GuestFate = {
   readonly guest: GuestModel
   /** The form in which a problem's record lists the guest, such as `main/qemu/100`. */
   readonly key: string
-  readonly condition: GuestCondition
+  readonly assessment: GuestAssessment
+  readonly progress: GuestProgress
   readonly isMissing: boolean
   readonly hasRecord: boolean
   readonly isMoved: boolean
@@ -63,16 +65,30 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
         hostsByNode.has(run.node) &&
         (wasRunningOn(run, run.node, firstMs) || isLeftDown(guest, context))
       const isExpected = !isMoved && shouldRun(guest) === true && !isSilenced(guest)
+      if (guest.template || !(known.has(key) || wasRunning || isExpected)) return []
+      const assessment = assessGuest(guest, context)
       // The planned stop of a node stops its guests as a person would. The power failure plan records its own stops.
-      const isDeliberate =
-        isManagedByHa(guest) || (run?.stop?.cause === 'person' && (!outage.planned || id === 'power'))
-      const isUnwanted = guest.template || (isDeliberate && shouldRun(guest) === false)
-      if (isUnwanted || !(known.has(key) || wasRunning || isExpected)) return []
+      const isStoppedAlone = assessment.isLeftOff && assessment.stop?.cause === 'person'
+      const isDeliberate = isManagedByHa(guest) || (isStoppedAlone && (!outage.planned || id === 'power'))
+      if (isDeliberate && shouldRun(guest) === false) return []
       const hasRecord = site.down !== undefined && getDownKeys(site.down).has(toGuestRecordKey(cluster, guest.id))
-      const { condition, isMissing } = assessReturn(site, guest, context, hasRecord)
-      const outlook = condition === 'down' ? predictReturn(guest, context, outage, hasAnnouncedStop) : undefined
+      const { progress, isMissing } = followReturn(site, { ...assessment, guest }, context, hasRecord)
+      const outlook = progress === 'down' ? predictReturn(guest, context, outage, hasAnnouncedStop) : undefined
       const recalled = recallGuest(guest, run)
-      return [{ guest: recalled, key, condition, isMissing, hasRecord, outlook, context, isMoved, upMs: run?.upMs }]
+      return [
+        {
+          guest: recalled,
+          key,
+          assessment,
+          progress,
+          isMissing,
+          hasRecord,
+          outlook,
+          context,
+          isMoved,
+          upMs: run?.upMs,
+        },
+      ]
     })
   })
 }
@@ -85,9 +101,10 @@ function predictReturn(
   hasAnnouncedStop: (node: string) => boolean,
 ): RepairOutlook | undefined {
   const { guestRuns, predictRepair } = context.evidence
-  const { stop, task } = guestRuns?.[guest.id] ?? {}
+  const { task } = guestRuns?.[guest.id] ?? {}
+  const { cause, stop } = assessGuest(guest, context)
   // An update starts its guests again, unless it is aborted by force.
-  if (stop?.cause === 'update') return { kind: 'held' }
+  if (cause === 'plan') return { kind: 'held' }
   if (stop !== undefined) return findOutlook(guest, context)
   if (isManagedByHa(guest) || (task?.kind ?? 'start') !== 'start') return undefined
   if (outage.planned && hasAnnouncedStop(guest.node)) return undefined
@@ -100,8 +117,7 @@ function predictReturn(
 
 /** Describes the guests that have not come back with their hosts, although the owner wants them to. */
 export function describeMissingGuests(site: ProblemContext, outage: Outage) {
-  const isWanted = ({ guest, context }: GuestFate) =>
-    !isSilenced(guest) && context.evidence.guestRuns?.[guest.id]?.stop?.cause !== 'person'
+  const isWanted = ({ guest, assessment }: GuestFate) => !isSilenced(guest) && !assessment.isLeftOff
   const missing = listGuestFates(site, outage).filter((fate) => fate.isMissing && isWanted(fate))
   return { effects: describeGuestFates(missing), isWaiting: missing.some((fate) => isAwaited(site, fate)) }
 }
@@ -131,7 +147,7 @@ export function describeGuestFates(fates: readonly GuestFate[]): readonly CauseE
   const groups = [...Map.groupBy(lines, ({ texts }) => texts[0]).values()].map((group): CauseEffect => {
     const { severity, texts } = group[0] as (typeof lines)[number]
     const names = group.map(({ fate }) => formatGuestName(fate.guest))
-    const downGuests = group.flatMap(({ fate }) => (fate.condition === 'down' ? fate.guest.id : []))
+    const downGuests = group.flatMap(({ fate }) => (fate.progress === 'down' ? fate.guest.id : []))
     const text = (names.length > 1 ? texts.at(-1) : texts[0]) ?? ''
     const guests = group.map(({ fate }) => fate.guest.id)
     return { severity, sentence: text.replace('#', () => formatNameList(names)), guests, downGuests }
@@ -139,8 +155,8 @@ export function describeGuestFates(fates: readonly GuestFate[]): readonly CauseE
   return groups.toSorted((a, b) => compareSeverity(b, a))
 }
 
-function isLeftToHa({ guest, condition, isMoved }: GuestFate): boolean {
-  return condition === 'down' && !isMoved && guest.running !== false && isManagedByHa(guest)
+function isLeftToHa({ guest, progress, isMoved }: GuestFate): boolean {
+  return progress === 'down' && !isMoved && guest.running !== false && isManagedByHa(guest)
 }
 
 /** A severity, the text for one guest, and the text for several if that differs. `#` stands for the names. */
@@ -161,11 +177,11 @@ function describeOutlook({ outlook }: GuestFate): readonly [one: string, many?: 
   }
 }
 
-function describeBoot({ guest, context }: GuestFate): Wording {
-  if (!hasHadTimeToBoot(guest)) return ['warning', '# is booting', '# are booting']
-  if (isWaitPaused(guest, context))
+function describeBoot({ isEarly, isPaused, isAsked }: BootWait): Wording {
+  if (isEarly) return ['warning', '# is booting', '# are booting']
+  if (isPaused)
     return ['warning', '# was started, but cannot be checked now', '# were started, but cannot be checked now']
-  if (!isSilentWhenAsked(guest, context)) return ['warning', '# may still be booting', '# may still be booting']
+  if (!isAsked) return ['warning', '# may still be booting', '# may still be booting']
   return [
     'critical',
     '# was started, but shows no sign of life. Open its console in Proxmox',
@@ -174,7 +190,7 @@ function describeBoot({ guest, context }: GuestFate): Wording {
 }
 
 function describeFate(fate: GuestFate, failover?: Failover): Wording | undefined {
-  const { guest, condition, isMoved, context } = fate
+  const { guest, progress, isMoved, context } = fate
   const down = (severity: Wording[0], one = '', many = one): Wording => [
     severity,
     `# is down${one}`,
@@ -187,11 +203,11 @@ function describeFate(fate: GuestFate, failover?: Failover): Wording | undefined
       `, and HA ${verb} them${/\bits?\b/.test(reason) ? '. For each,' : ':'} ${reason}`,
     )
   const isHa = isManagedByHa(guest)
-  if (condition === 'back') return isMoved && isHa ? ['info', 'HA moved #'] : undefined
-  if (condition === 'awaited') return describeBoot(fate)
+  if (progress === 'back') return isMoved && isHa ? ['info', 'HA moved #'] : undefined
+  if (progress === 'awaited' && fate.assessment.wait !== undefined) return describeBoot(fate.assessment.wait)
   if (guest.ha?.state === 'error') return down('critical', ': HA has given up on it', ': HA has given up on them')
   if (isMoved && isHa && guest.running !== undefined) return ['warning', `HA is trying to start # on ${guest.node}`]
-  if (condition === 'unknown') return guest.running === true ? undefined : ['warning', '# may be down']
+  if (progress === 'unknown') return guest.running === true ? undefined : ['warning', '# may be down']
   if (!isHa && guest.onboot === false) return down('critical', ...describeOutlook(fate))
   if (!isLeftToHa(fate)) return down('critical')
   const { trusted, ha, viewComparison } = context.model

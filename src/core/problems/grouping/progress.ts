@@ -173,10 +173,8 @@ function followDownEnds(
 ) {
   const lasting = new Set(site.down?.records.map(({ key }) => key))
   // If the owner reboots a guest's node, that ends the guest's record, but the guest is back only after the boot.
-  for (const { guest, context, isMissing } of fates) {
-    const isWanted = context.evidence.guestRuns?.[guest.id]?.stop?.cause !== 'person'
-    if (isMissing && isWanted) lasting.add(toGuestRecordKey(context.model.cluster, guest.id))
-  }
+  for (const { guest, context, isMissing, assessment } of fates)
+    if (isMissing && !assessment.isLeftOff) lasting.add(toGuestRecordKey(context.model.cluster, guest.id))
   const next = { ...downEndsMs }
   for (const [key, endMs] of Object.entries(next)) if (endMs === null && !lasting.has(key)) next[key] = site.now.wallMs
   for (const { key } of down) next[key] = null

@@ -1,4 +1,3 @@
-import { awaitsSignOfLife, isWaitPaused } from '../../checks/guests/guest-stuck.ts'
 import { isSurelyRunning } from '../../cluster/guest-runs.ts'
 import { shouldRun } from '../../cluster/guest-state.ts'
 import { measureSinceMs } from '../../queries/clock-step.ts'
@@ -41,12 +40,10 @@ export function isAwaitingGuests(
   // Only this problem can ring for a guest that has no alert.
   const unreported = awaited.filter(({ kind, alerts }) => kind === 'guest' && alerts.length === 0)
   if (unreported.some((each) => each.repair === 'expected' && !isLate(each))) return true
-  const fates = listGuestFates(site, cause).filter(
-    ({ guest, context }) => awaitsPaused || !isWaitPaused(guest, context),
-  )
-  if (fates.some(({ guest, context }) => isWaitPaused(guest, context))) return true
+  const fates = listGuestFates(site, cause).filter(({ assessment }) => awaitsPaused || !assessment.wait?.isPaused)
+  if (fates.some(({ assessment }) => assessment.wait?.isPaused)) return true
   if (waitedMs >= GUEST_REPAIR_MS) return false
-  if (fates.some(({ guest, context }) => awaitsSignOfLife(guest, context))) return true
+  if (fates.some(({ assessment }) => assessment.wait !== undefined)) return true
   if (cause.downMs !== undefined && waitedMs < PATIENCE_MS && !down.some(isLate)) return true
   // A guest without an alert is named only by the summary, which must then not wait for its repair.
   const mayWait = ({ key }: GuestFate) => waitedMs < GUEST_START_MS || isReportedDown(site.state, key)
@@ -56,9 +53,9 @@ export function isAwaitingGuests(
 }
 
 /** A guest that has only just been listed as running may still have its status from before the failure. */
-function mayStart({ guest, condition, context }: GuestFate): boolean {
-  if (condition === 'down') return shouldRun(guest) !== false && guest.ha?.state !== 'error'
-  if (condition !== 'back') return true
+function mayStart({ guest, progress, context }: GuestFate): boolean {
+  if (progress === 'down') return shouldRun(guest) !== false && guest.ha?.state !== 'error'
+  if (progress !== 'back') return true
   return guest.running === true && !isSurelyRunning(guest, context.evidence.guestRuns, context.now.wallMs)
 }
 

@@ -40,7 +40,7 @@ export function countGuests({ cause, downEndsMs = {} }: ProblemRecord, goneMs: n
   })
   return {
     back: backTimesMs.length,
-    down: fates.filter(({ isMissing, condition }) => isMissing && condition === 'down').length,
+    down: fates.filter(({ isMissing, progress }) => isMissing && progress === 'down').length,
     backMs: backTimesMs.length === 0 ? undefined : Math.max(...backTimesMs),
   }
 }

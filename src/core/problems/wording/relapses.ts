@@ -1,5 +1,6 @@
 import { isApplicationAlert, reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import type { AlertNames } from '../../alert-catalog/names.ts'
+import { assessGuest } from '../../assessment/assess.ts'
 import { capitalize } from '../../format.ts'
 import { findAlertGuest, findCheckContext } from '../down/site.ts'
 import { formatNameList, formatNamesWithState, listSubjectTitles } from '../format.ts'
@@ -68,10 +69,12 @@ function isDownAgain(site: ProblemContext, alert: ProblemAlert, current: readonl
 /** The probes show a failure minutes before its alert does. An application that may be off for longer does not count. */
 function isApplicationFailing(site: ProblemContext, { labels, endsMs = 0 }: ProblemAlert): boolean {
   const guest = findAlertGuest(site, labels)
-  const { applications, guestRuns } = findCheckContext(site, labels.cluster)?.evidence ?? {}
+  const context = findCheckContext(site, labels.cluster)
+  if (guest === undefined || context === undefined) return false
+  const { condition, stoppedMs = 0 } = assessGuest(guest, context)
   // The cooldown of a flapping alert can outlast its guest.
-  if (guest?.running === false && (guestRuns?.[guest.id]?.stoppedMs ?? 0) >= endsMs) return true
-  const report = guest && applications?.describe(guest)
+  if (condition === 'stopped' && stoppedMs >= endsMs) return true
+  const report = context.evidence.applications?.describe(guest)
   return (report?.applications ?? [])
     .filter(({ id }) => id === (labels.application ?? id))
     .some(({ state, down, downAfterMs }) =>

@@ -84,7 +84,7 @@ export function buildResolutionSummary(
   const repairs = describeGuestRepairs(site, cause, members, fates)
   const endsMs = members.map(({ alert, role }) => (role === 'why' ? 0 : (alert.endsMs ?? 0)))
   const isAllRunning = isOutage(cause) && ending.isClean && missing.length === 0 && !isUnread
-  const isAnyGuestLost = isUnread || missing.some(({ hasRecord, condition }) => hasRecord || condition === 'awaited')
+  const isAnyGuestLost = isUnread || missing.some(({ hasRecord, progress }) => hasRecord || progress === 'awaited')
   const isAnythingOpen = outsiders.length > 0 || members.some((member) => isOngoing(member) && !isAboutDelivery(member))
   const hasFiringAlert = ({ guest }: GuestFate) =>
     alerts.some(({ status, labels }) => status === 'firing' && labels.guest === guest.id)
@@ -116,10 +116,10 @@ export function buildResolutionSummary(
   // The plan restores only the guests that ran when it began, and not those of a host that had just failed.
   const isGuestForgotten =
     cause.kind === 'power' &&
-    missing.some((fate) => (fate.condition === 'down' || fate.guest.running) && !hasOwnAlert(fate))
+    missing.some((fate) => (fate.progress === 'down' || fate.guest.running) && !hasOwnAlert(fate))
   if (!(isOutage(cause) || isGuestForgotten) || !ending.isClean || (missing.length === 0 && !isUnread)) return summary
   const names = missing.map(({ guest }) => formatGuestName(guest))
-  const state = missing.every(({ condition }) => condition === 'down') ? 'still down' : 'not known to be running'
+  const state = missing.every(({ progress }) => progress === 'down') ? 'still down' : 'not known to be running'
   const isEachNamed = !isUnread && missing.length <= MAX_NAMES
   return {
     ...summary,
@@ -142,7 +142,7 @@ export function withoutReturnedGuests(site: ProblemContext, record: ProblemRecor
   if (ending === undefined || missingGuests.length === 0) return record
   const fates = listGuestFates({ ...site, previousGuestsByCause: { [cause.id]: missingGuests } }, cause)
   const named = fates.filter(({ key }) => missingGuests.includes(key))
-  if (!named.some(({ condition }) => condition === 'back')) return record
+  if (!named.some(({ progress }) => progress === 'back')) return record
   const stillOpen = describeGuestFates(named.filter(({ isMissing }) => isMissing)).map(({ sentence }) => sentence)
   const { title, plainTitle } = ending
   // Only a summary that has a plain title would have been an all-clear without these guests.
@@ -273,7 +273,7 @@ function describeGuestRepairs(
   )
     return { lines: ['The watchdog has started it.'], guests: [] }
   // A guest that has since been shut down with its node is not missed, but is not back either.
-  const notBackKeys = new Set(fates.flatMap(({ key, condition }) => (condition === 'back' ? [] : key)))
+  const notBackKeys = new Set(fates.flatMap(({ key, progress }) => (progress === 'back' ? [] : key)))
   const ownKeys = new Set(fates.map(({ key }) => key))
   // A notice also covers the guests of other hosts that were lost at the same time.
   const hasNotice = members.some(isRepairNotice)
@@ -308,7 +308,7 @@ function describeRunningGuests(fates: readonly GuestFate[], wholeMs: number | un
 function listEndedOutages(site: ProblemContext, cause: Cause): readonly PowerOutage[] {
   if (cause.kind !== 'power') return []
   const runningKeys = new Set(
-    listGuestFates(site, cause).flatMap(({ key, condition }) => (condition === 'back' ? key : [])),
+    listGuestFates(site, cause).flatMap(({ key, progress }) => (progress === 'back' ? key : [])),
   )
   return Object.values(site.state.powerOutages)
     .filter(({ endedAt }) => endedAt !== undefined && endedAt.wallMs >= cause.sinceMs)
