@@ -5735,6 +5735,7 @@ components:
           enum: [ qemu, lxc ]
         name: { type: string }
         node: { type: string }
+        state: { description: "the state as the page shows it: `running`, `starting`, `hung`, `frozen`, `down`, `stopped`, `shut down`, `node off`, `unknown`, `template`, or the name of a lock or of a QEMU run state", type: string }
         running:
           description: whether the guest is running; false for a frozen VM, null if unknown
           type: [ boolean, "null" ]

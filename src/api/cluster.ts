@@ -30,6 +30,12 @@ export const guestSchema = z.object({
   type: z.enum(['qemu', 'lxc']),
   name: z.string(),
   node: z.string(),
+  state: z
+    .string()
+    .optional()
+    .describe(
+      'the state as the page shows it: `running`, `starting`, `hung`, `frozen`, `down`, `stopped`, `shut down`, `node off`, `unknown`, `template`, or the name of a lock or of a QEMU run state',
+    ),
   running: z.boolean().nullable().describe('whether the guest is running; false for a frozen VM, null if unknown'),
   frozen: z.string().optional().describe('the QEMU run state of a paused or frozen VM, such as `paused` or `io-error`'),
   shouldRun: z

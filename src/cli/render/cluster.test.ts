@@ -2,10 +2,12 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { NOON } from '../../../test/faces/clock.ts'
 import { cutOffViews, healthyViews, nodeDownViews } from '../../../test/faces/cluster-situation.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
+import { POLICY } from '../../../test/support/engine/fakes.ts'
 import { clusterSchema, guestListSchema as guestsSchema } from '../../api/cluster.ts'
 import { describeQuorum } from '../../api/text/cluster.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterViews, GuestResource, NodeView } from '../../core/cluster/types.ts'
+import { EMPTY_SNAPSHOT, initialState } from '../../core/state/initial.ts'
 import { summarizeGuestCounts, toClusterView, toGuestsView } from '../../http/views/cluster.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { createPainter } from '../text/paint.ts'
@@ -26,7 +28,12 @@ const screen = (views: ClusterViews) => (canvas: Canvas) =>
 const guestList = (views: ClusterViews) => (canvas: Canvas) => {
   const model = buildClusterModel(views, NOON)
   return renderGuests(
-    [{ ...guestsSchema.parse(toGuestsView(model)), guestCounts: summarizeGuestCounts(model) }],
+    [
+      {
+        ...guestsSchema.parse(toGuestsView({ state: () => initialState(EMPTY_SNAPSHOT, POLICY, NOON) }, model)),
+        guestCounts: summarizeGuestCounts(model),
+      },
+    ],
     canvas,
   )
 }

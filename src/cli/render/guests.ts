@@ -3,7 +3,7 @@ import { formatGuestCounts } from '../../api/text/cluster.ts'
 import { formatDurationText, formatPercentage, formatUsage, getUsedMemoryBytes } from '../../api/text/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { sanitizeLine } from '../text/paint.ts'
+import { type Style, sanitizeLine } from '../text/paint.ts'
 import { type Cell, renderTable } from '../text/table.ts'
 
 const COLUMNS = [
@@ -21,12 +21,7 @@ const COLUMNS = [
 
 /** Renders the guests. Those that are down but should be running come first, and templates come last. */
 export function guestsTable(guests: readonly Guest[], canvas: Canvas): string[] {
-  const rank = (guest: Guest) => {
-    if (guest.template) return 4
-    if (guest.frozen !== undefined) return 0
-    if (guest.running === false) return isDown(guest) ? 0 : 3
-    return guest.running === null ? 1 : 2
-  }
+  const rank = (guest: Guest) => findLook(guest).rank
   return renderTable(COLUMNS, guests.toSorted((a, b) => rank(a) - rank(b)).map(guestRow), canvas)
 }
 
@@ -46,21 +41,40 @@ function guestRow(guest: Guest): Cell[] {
   ]
 }
 
-/**
- * Reports whether a guest is down although it should be running. Older versions of the watchdog do not send `down`, so
- * `shouldRun` is used as a fallback.
- */
-function isDown({ down, shouldRun }: Guest): boolean {
-  return down ?? shouldRun === true
+type Look = { readonly rank: number; readonly style?: Style; readonly text?: string }
+
+const LOOKS: Readonly<Record<string, Look>> = {
+  down: { rank: 0, style: 'red', text: 'DOWN' },
+  hung: { rank: 0, style: 'red' },
+  frozen: { rank: 0, style: 'red' },
+  starting: { rank: 1, style: 'yellow' },
+  'shut down': { rank: 1, style: 'yellow' },
+  unknown: { rank: 1, style: 'yellow' },
+  running: { rank: 2, style: 'green' },
+  stopped: { rank: 3, style: 'dim' },
+  'node off': { rank: 3, style: 'dim' },
+  template: { rank: 4, style: 'dim' },
+}
+
+/** A lock is left to the remarks, and QEMU's run state says more than `frozen`. */
+function findLook(guest: Guest): Look {
+  const { state = inferState(guest), frozen, lock } = guest
+  const shown = state === lock && frozen === undefined ? 'running' : state
+  return { text: shown === 'frozen' ? frozen : shown, ...(LOOKS[shown] ?? { rank: 0, style: 'yellow' }) }
+}
+
+/** A watchdog before 0.10.0 does not send `state`, and an even older one does not send `down`. */
+function inferState({ template, running, frozen, task, down, shouldRun }: Guest): string {
+  if (template) return 'template'
+  if (running === null) return 'unknown'
+  if (frozen !== undefined) return task === undefined ? 'frozen' : frozen
+  if (running) return 'running'
+  return (down ?? shouldRun) ? 'down' : 'stopped'
 }
 
 function guestStateCell(guest: Guest): Cell {
-  const { template, running, frozen, task } = guest
-  if (template) return { text: 'template', style: 'dim' }
-  if (running === null) return { text: 'unknown', style: 'yellow' }
-  if (frozen !== undefined) return { text: frozen, style: task === undefined ? 'red' : 'yellow' }
-  if (running) return { text: 'running', style: 'green' }
-  return isDown(guest) ? { text: 'DOWN', style: 'red' } : { text: 'stopped', style: 'dim' }
+  const { text = '', style } = findLook(guest)
+  return { text, style }
 }
 
 function haStateCell({ haState, haRequested }: Guest): Cell {

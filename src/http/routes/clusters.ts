@@ -25,7 +25,7 @@ export function addClusterRoutes(app: Hono, daemon: Daemon): void {
     const watchedCluster = findClusterByName(daemon, context.req.param('cluster'))
     return watchedCluster === undefined
       ? clusterNotFoundResponse(context, daemon, context.req.param('cluster'))
-      : context.json(toGuestsView(watchedCluster.model))
+      : context.json(toGuestsView(daemon, watchedCluster.model))
   })
   app.get(ROUTES.history.path, async (context) => {
     const query = validateInput(historyQuery, context.req.query())

@@ -21,7 +21,9 @@ import { clusterWideMargin } from '../../core/cluster/quorum-margin.ts'
 import type { ReadError, Section } from '../../core/cluster/types.ts'
 import { formatGuestName } from '../../core/format.ts'
 import { elapsedMs } from '../../core/time.ts'
+import type { Daemon } from '../../ports/daemon.ts'
 import { getCheckContext, runClusterChecks } from './cluster-models.ts'
+import { createGuestStateReader } from './guest-state.ts'
 import { mapDefined, pastTimeFromWallMs } from './timestamps.ts'
 
 /** Converts a cluster model for the API. Data that could not be read is omitted, and listed in `notRead`. */
@@ -182,9 +184,14 @@ function listFailedReadings(model: ClusterModel): ClusterReadFailure[] {
   )
 }
 
-export function toGuestsView(model: ClusterModel): GuestsResponse {
+export function toGuestsView(daemon: Daemon, model: ClusterModel): GuestsResponse {
   const downGuestIds = findDownGuestIds(model)
-  const guests = model.guests.map((guest) => ({ ...toGuestView(guest, model), down: downGuestIds.has(guest.id) }))
+  const readState = createGuestStateReader(daemon, model)
+  const guests = model.guests.map((guest) => ({
+    ...toGuestView(guest, model),
+    state: readState(guest).state,
+    down: downGuestIds.has(guest.id),
+  }))
   return { cluster: model.cluster, trusted: model.trusted, guests }
 }
 
@@ -287,6 +294,7 @@ function sortMostSevereFirst(problems: readonly SiteProblem[]): SiteProblem[] {
   ]
 }
 
+/** The released field `down` follows these two alerts. `state` says more. */
 function findDownGuestIds(model: ClusterModel): ReadonlySet<string> {
   return new Set([...findFailingSubjects(model, 'PveGuestDown'), ...findFailingSubjects(model, 'PveGuestLeftDown')])
 }

@@ -39,17 +39,28 @@ const isUp = ({ tone }: GuestRow) => tone === 'ok' || tone === 'info'
 export function assessGuests(daemon: Daemon, model: ClusterModel, problems: readonly ProblemRow[]): AssessedGuest[] {
   const guests = model.guests.filter(({ template }) => !template)
   const reports = new Map(listGuestReports(getCheckContext(model)).map((report) => [report.guest.vmid, report]))
-  const problemsByGuest = Map.groupBy(problems.filter(isTrouble), ({ link }) => link?.screen === 'guest' && link.id)
+  const problemsByGuest = indexByGuest(problems.filter(isTrouble))
   const dependencies = getDependencies(daemon.state())
   const ownGuests = guests.filter(({ id }) => isWatchdogGuest(dependencies, model.cluster, id))
   return buildGuestRows(daemon, model, guests).map((row) => ({
-    tile: buildTile(row, reports.get(row.vmid), problemsByGuest.get(row.id)?.[0]),
+    tile: buildTile(row, reports.get(row.vmid), problemsByGuest.get(row.id)),
     isUp: isUp(row),
     isWatched: !isSilenced(row),
     isExcused: isUp(row) && EVERYDAY_EXCUSES.includes(reports.get(row.vmid)?.excuse?.code),
     runsWatchdog: ownGuests.some(({ vmid }) => vmid === row.vmid),
     failingApplications: isUp(row) ? listFailingApplications(reports.get(row.vmid)) : [],
   }))
+}
+
+/** Returns the first problem that links to each guest, or has a button for it. */
+function indexByGuest(problems: readonly ProblemRow[]): ReadonlyMap<string, ProblemRow> {
+  const entries = problems.flatMap((problem) => {
+    const { link, guestActions = [] } = problem
+    const linked = link?.screen === 'guest' && link.id !== undefined ? [link.id] : []
+    const ids = [...linked, ...guestActions.map(({ cluster, guest }) => `${cluster}/${guest}`)]
+    return ids.map((id) => [id, problem] as const)
+  })
+  return new Map(entries.toReversed())
 }
 
 function listFailingApplications(report: GuestReport | undefined): string[] {
