@@ -96,6 +96,22 @@ describe.skipIf(reason)('import directions', () => {
     const readers = sources.filter((path) => !/^src\/(?:core\/(?:power\/presence|state|support)|store)\//.test(path))
     expect(places(readers, /\b(?:standbySince|startingSince|isSilenceWatched)\b/)).toEqual([])
   })
+
+  describe('the assessment is the only answer to what a guest is doing', () => {
+    const readers = sources.filter((path) =>
+      /^src\/(?:core\/(?:checks|problems|buttons|guests\/remedies)|engine\/alerting|http|cli)\b/.test(path),
+    )
+
+    test('no reader imports the parts that it is made of', () => {
+      expect(readers.length).toBeGreaterThan(100)
+      const parts = /\b(?:isLoss|wasTurnedOff|findOwnTask|findPowerTask|isReportedHung|isNodeDead|CONSOLE_TASKS)\b/
+      expect(places(readers, parts)).toEqual([])
+    })
+
+    test('no reader asks the evidence for a hang, a wait or the cause of a stop', () => {
+      expect(places(readers, /\b(?:findHang|findSignWait)\?\.\(|(?:run\?|\]\?)\.stop\?\.cause/)).toEqual([])
+    })
+  })
 })
 
 describe.skipIf(reason)('circles', () => {
@@ -127,6 +143,7 @@ describe('the import rules', () => {
     ['src/core/guards/a.ts', '../power/presence/meter.ts'],
     ['src/core/guards/a.ts', '../power/presence/record.ts'],
     ['src/core/decide.ts', './power/presence/signs.ts'],
+    ['src/core/checks/guests/a.ts', '../../assessment/excuses.ts'],
     ['src/core/recovery/a.ts', '../start/packets.ts'],
     ['src/core/problems/down/a.ts', '../grouping/types.ts'],
     ['src/core/problems/loudness/a.ts', '../wording/advice.ts'],

@@ -26,6 +26,7 @@ const WRITERS = /^(?:engine\/actions\/|clients\/(?:proxmox|ssh)\/|lab\/|app\/pro
 /** These files serve commands that a person runs outside the daemon. */
 const OFFLINE = /^app\/(?:node-package\/|setup\/|proxmox\/(?:audit-offline|check|check-endpoint)\.ts$)/
 
+const ASSESSMENT = 'core/assessment/'
 const START = 'core/start/'
 const PRESENCE = 'core/power/presence/'
 /** The files that hand new evidence to presence. */
@@ -62,6 +63,9 @@ export function forbidden(path: string, specifier: string): string | undefined {
     const modules = PRESENCE_FEEDERS.includes(own) ? ['presence.ts', 'record.ts'] : ['presence.ts']
     if (!modules.includes(target.slice(PRESENCE.length)))
       return 'presence is read through presence.ts, and fed through record.ts'
+  }
+  if (target.startsWith(ASSESSMENT) && !own.startsWith(ASSESSMENT) && !/\/(?:assess|types|outages)\.ts$/.test(target)) {
+    return 'what a guest is doing is read through core/assessment/assess.ts'
   }
   if (target.startsWith(START) && !own.startsWith(START) && target !== `${START}start.ts`) {
     return 'hosts are started through core/start/start.ts'

@@ -184,6 +184,7 @@ export class GuestService {
     return {
       policy: () => getPolicy(configuration()),
       facts: () => getCheckInputs(cluster)?.evidence ?? {},
+      getCheckInputs: () => getCheckInputs(cluster),
       probe: (targets) => guestAccess?.probe(targets, send) ?? send(targets),
       labAddresses: guestAccess?.addresses,
       listTakenAddresses: (model) => {

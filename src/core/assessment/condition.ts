@@ -15,6 +15,8 @@ const STUCK_AFTER_MS = 13.5 * MINUTE_MS
 /** A guest that is first seen running long after its failure still gets this long to boot. */
 const BOOT_GRACE_MS = 4 * MINUTE_MS
 const EARLY_BOOT_MS = 5 * MINUTE_MS
+/** No task puts a VM into one of these run states (QEMU, qapi/run-state.json). */
+const FAULT_STATES = new Set(['io-error', 'internal-error', 'guest-panicked', 'watchdog'])
 
 export type Standing = Pick<GuestAssessment, 'condition' | 'failedMs' | 'cause' | 'stop' | 'stoppedMs' | 'wait'>
 
@@ -70,6 +72,8 @@ function findStopCause(guest: GuestModel, stop: GuestStop, bootedS: number): Gue
   return stop.atS >= bootedS || shouldRun(guest) === false ? 'person' : undefined
 }
 
+export const isFaultState = ({ frozen = '' }: GuestModel) => FAULT_STATES.has(frozen)
+
 function explainFreeze(guest: GuestModel, facts: GuestFacts): Pick<Standing, 'cause' | 'failedMs' | 'stop'> {
   if (guest.frozen === 'suspended') return { cause: 'person' }
   const { model, evidence } = facts
@@ -79,7 +83,8 @@ function explainFreeze(guest: GuestModel, facts: GuestFacts): Pick<Standing, 'ca
   const isPause = guest.frozen === 'paused' && task?.kind === 'pause'
   const stop: GuestStop | undefined =
     run?.stop ?? (isPause ? { cause: 'person', atS: task.startS, user: task.user } : undefined)
-  return stop === undefined ? { cause: 'unexplained' } : { stop, ...explainStop(guest, stop, facts) }
+  if (stop === undefined) return { cause: isFaultState(guest) ? 'failure' : 'unexplained' }
+  return { stop, ...explainStop(guest, stop, facts) }
 }
 
 function findWait(guest: GuestModel, { evidence, model }: GuestFacts): BootWait | undefined {

@@ -7,7 +7,7 @@ import { getNodeTimes, toWallMs } from '../cluster/node-times.ts'
 import { CONSOLE_TASKS, findGuestTask, isRunning, isTaskForGuest } from '../cluster/tasks.ts'
 import type { Task } from '../cluster/types.ts'
 import { HOUR_MS, MINUTE_MS } from '../time.ts'
-import { isStranded, type Standing } from './condition.ts'
+import { isFaultState, isStranded, type Standing } from './condition.ts'
 import type { Excuse, GuestFacts } from './types.ts'
 
 // This file lists what excuses a guest that does not work.
@@ -19,8 +19,6 @@ const START_MS = 15 * MINUTE_MS
 const RESET_MS = 15 * MINUTE_MS
 
 const TRANSITIONAL_HA_STATES = new Set(['migrate', 'relocate', 'recovery', 'fence', 'request_stop'])
-/** No task puts a VM into one of these run states (QEMU, qapi/run-state.json). */
-const FAULT_STATES = new Set(['io-error', 'internal-error', 'guest-panicked', 'watchdog'])
 
 /** `sinceMs` is when the guest last worked. */
 export function listExcuses(guest: GuestModel, standing: Standing, sinceMs: number, facts: GuestFacts): Excuse[] {
@@ -114,9 +112,9 @@ function findRepairExcuse(
 
 /** Backups, snapshots and migrations put a VM into states such as `paused`, `prelaunch` and `inmigrate`. */
 function findFreezeExcuse(guest: GuestModel, facts: GuestFacts): Excuse | undefined {
-  const { frozen = '' } = guest
-  if (FAULT_STATES.has(frozen)) return undefined
-  if (frozen === 'suspended' && shouldRun(guest) === false) return { code: 'sleep', sentence: 'The guest is asleep.' }
+  if (isFaultState(guest)) return undefined
+  if (guest.frozen === 'suspended' && shouldRun(guest) === false)
+    return { code: 'sleep', sentence: 'The guest is asleep.' }
   if (facts.model.sections.tasks?.fresh !== true) return { code: 'task', sentence: 'The task list is unavailable.' }
   return findTaskExcuse(guest, facts)
 }

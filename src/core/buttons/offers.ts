@@ -59,8 +59,8 @@ function offerRemedy({ site, incidents, keys, mayOffer }: OfferContext): Offer |
   const [guest, ...others] = new Set(failures.flatMap(({ labels }) => listAlertGuests(site, labels)))
   const context = findCheckContext(site, lead.labels.cluster)
   if (guest?.configAgeMs === undefined || others.length > 0 || context === undefined) return undefined
-  const { model, evidence } = context
-  const order = chooseGuestRemedy(guest, model, site.state, evidence.guestRuns)
+  const { model } = context
+  const order = chooseGuestRemedy(guest, context, site.state)
   if (order === undefined) return undefined
   const target = { cluster: model.cluster, guest: guest.id, node: guest.node, identity: toIdentity(guest) }
   const offer = { order, target, incidents: failures.map(({ id }) => id) }

@@ -11,7 +11,7 @@ import { findStartall } from '../cluster/startall.ts'
 import { listNodeStorages } from '../cluster/storage-problems.ts'
 import { getDependencies, isWatchdogGuest } from '../dependencies/queries.ts'
 import { formatGuestName, formatList } from '../format.ts'
-import { findCondition, findPresence } from '../power/presence/presence.ts'
+import { findPresence, isNodeDead } from '../power/presence/presence.ts'
 import { isGuestPending } from '../queries/plan-progress.ts'
 import { activePowerOutage } from '../queries/supply.ts'
 import { Draft } from '../state/draft.ts'
@@ -79,14 +79,7 @@ function getHostName({ state, context, guest }: Subject): string {
   return nodeToHostName(state, context.model.cluster, guest.node)
 }
 
-/** A node that has left its cluster but still responds may be running its guests. */
-function isNodeDown(subject: Subject): boolean {
-  const { state, context, guest } = subject
-  const host = getHostName(subject)
-  if (findPresence(state, host)?.evidence === 'runs-watchdog') return false
-  const isOffline = context.model.nodes.some(({ name, online }) => name === guest.node && online === false)
-  return findCondition(state, host) === 'down' || (isOffline && state.liveHosts[host]?.failures !== 0)
-}
+const isNodeDown = ({ state, context, guest }: Subject) => isNodeDead(state, context.model, guest.node)
 
 /** The record explains a stop only once the node is back. Until then, a guest without a stop task counts as lost. */
 function predictWhileNodeIsDown(subject: Subject): Answer {

@@ -1,7 +1,8 @@
 import { isAlert } from '../alert-catalog/names.ts'
 import type { Incident } from '../alert-catalog/types.ts'
-import type { GuestRuns } from '../cluster/guest-runs.ts'
-import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
+import { assessGuest } from '../assessment/assess.ts'
+import type { GuestFacts } from '../assessment/types.ts'
+import type { GuestModel } from '../cluster/model-types.ts'
 import type { State } from '../state/types.ts'
 import { findApplicableGuestOrder, type GuestOrder } from './orders.ts'
 import { isResetOffered } from './reset-order.ts'
@@ -10,19 +11,18 @@ import { isResetOffered } from './reset-order.ts'
 
 export type GuestRemedy = GuestOrder | 'reset' | 'restart'
 
-/** A restart comes last, because a guest that is frozen or hung cannot shut down. */
-export function chooseGuestRemedy(
-  guest: GuestModel,
-  model: ClusterModel,
-  state: State,
-  runs: GuestRuns | undefined,
-): GuestRemedy | undefined {
-  const key = `${model.cluster}/${guest.id}`
-  const order = findApplicableGuestOrder(guest, runs)
-  if (order !== undefined || !guest.running) return order
-  if (isResetOffered(state, key, model.at)) return 'reset'
-  const { down = [], restart } = state.guestApplications[key] ?? {}
-  return down.length > 0 && restart?.stage !== 'sent' ? 'restart' : undefined
+/** A restart is only for a guest that works, because any other cannot shut down. */
+export function chooseGuestRemedy(guest: GuestModel, facts: GuestFacts, state: State): GuestRemedy | undefined {
+  const { model, evidence } = facts
+  const { condition, applications, report } = assessGuest(guest, facts)
+  if (condition === 'stopped' || condition === 'frozen') {
+    const order = findApplicableGuestOrder(guest, evidence.guestRuns)
+    if (order !== undefined || condition === 'stopped') return order
+  }
+  // A panic or a watchdog device freezes a VM, and is reported as a hang too.
+  if (guest.running && isResetOffered(state, `${model.cluster}/${guest.id}`, model.at)) return 'reset'
+  const isRestartDue = applications.length > 0 && report?.restart?.stage !== 'sent'
+  return condition === 'working' && isRestartDue ? 'restart' : undefined
 }
 
 export function findPauseWarning({ row }: GuestModel): string | undefined {

@@ -1,4 +1,5 @@
 import type { HoldTarget } from '../../core/actions/hold-rules.ts'
+import type { ClusterInputs } from '../../core/checks/frame/context.ts'
 import type { ExternalFacts } from '../../core/cluster/external-facts.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Hold } from '../../core/codes.ts'
@@ -63,6 +64,8 @@ export type GuestMonitorDeps = {
 export type ApplicationDeps = {
   readonly policy: () => ClusterApplicationPolicy
   readonly facts: () => ExternalFacts
+  /** Returns the inputs of the cluster's checks, once it has been evaluated. */
+  readonly getCheckInputs?: () => ClusterInputs | undefined
   readonly probe: (targets: readonly ApplicationTarget[]) => Promise<ReadonlyMap<ApplicationTarget, ApplicationReply>>
   readonly labAddresses?: ReadonlySet<string>
   /** Returns the addresses of nodes, power devices and the watchdog, and those of the guests in other clusters. */

@@ -13,7 +13,7 @@ import type { State } from '../../core/state/types.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { GuestOrderRequest } from '../../ports/guest-orders.ts'
 import { buildApplicationsView } from '../views/applications.ts'
-import { findClusterByName, getGuestRuns } from '../views/cluster-models.ts'
+import { findClusterByName, getCheckContext } from '../views/cluster-models.ts'
 import { previewDownAfter } from './down-after.ts'
 import { findGuests } from './guests.ts'
 import type { PreviewDetails } from './preview-order.ts'
@@ -47,7 +47,7 @@ export function findRestartOffer(daemon: Daemon, incident: Incident): RestartAct
   if (findRecord(daemon.state(), incident) === undefined) return undefined
   const model = findClusterByName(daemon, cluster)?.model
   const guest = model && indexGuestsById(model.guests).get(id)
-  if (!guest || chooseGuestRemedy(guest, model, daemon.state(), getGuestRuns(model)) !== 'restart') return undefined
+  if (!guest || chooseGuestRemedy(guest, getCheckContext(model), daemon.state()) !== 'restart') return undefined
   return { order: 'restart-guest', cluster, guest: id, name: formatGuestName(guest) }
 }
 

@@ -8,7 +8,7 @@ import { chooseGuestRemedy } from '../../core/guests/remedies.ts'
 import { memoizeByIdentity } from '../../core/state/memoize.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { getCheckContext, getGuestRuns } from './cluster-models.ts'
+import { getCheckContext } from './cluster-models.ts'
 import { createGuestStateReader } from './guest-state.ts'
 import { roundedRatio } from './row-values.ts'
 import { mapDefined, toIsoTimestamp } from './timestamps.ts'
@@ -55,7 +55,7 @@ export function buildGuestRows(daemon: Daemon, model: ClusterModel, guests: read
 
 /** Returns the action that the page offers for a guest, if any. */
 export function getGuestAction(guest: GuestModel, model: ClusterModel, state: State): GuestAction | undefined {
-  const order = chooseGuestRemedy(guest, model, state, getGuestRuns(model))
+  const order = chooseGuestRemedy(guest, getCheckContext(model), state)
   // A restart is offered with the alerts of the guest's applications.
   if (order === undefined || order === 'restart') return undefined
   return { order: `${order}-guest`, cluster: model.cluster, guest: guest.id, name: formatGuestName(guest) }

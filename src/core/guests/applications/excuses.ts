@@ -1,6 +1,6 @@
 import type { HoldTarget } from '../../actions/hold-rules.ts'
 import { listActiveHolds } from '../../actions/holds.ts'
-import { toRecordKey } from '../../alert-catalog/names.ts'
+import type { GuestAssessment } from '../../assessment/types.ts'
 import type { ExternalFacts } from '../../cluster/external-facts.ts'
 import { isLockInUse } from '../../cluster/guest-locks.ts'
 import { isSilenced, shouldRun } from '../../cluster/guest-state.ts'
@@ -15,9 +15,11 @@ import type { GuestMonitorState } from '../../state/features/guests.ts'
 import { getRoundState } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../../time.ts'
+import { isReportedHung } from '../hang-report.ts'
 import { findMissingMount } from '../start/readiness.ts'
 
-// This file knows why the applications of a guest may be away without a fault of their own.
+// This file knows why the applications of a guest are not probed. Each of its reasons also refuses a restart, so it is
+// stricter than the assessment, and no excuse in it ever runs out.
 
 /** A guest that its owner stops for less than this is probably being restarted. */
 const RETIRED_AFTER_MS = 15 * MINUTE_MS
@@ -29,6 +31,7 @@ export type Surroundings = {
   readonly model: ClusterModel
   readonly facts: ExternalFacts
   readonly toHoldTarget: (guest: GuestModel) => HoldTarget
+  readonly assess: (guest: GuestModel) => GuestAssessment
 }
 
 /** Returns the reason why a guest's applications are not expected to answer now. */
@@ -57,15 +60,15 @@ export function findExcusingBackup(guest: GuestModel, surroundings: Surroundings
     .findLast((task) => isTaskForGuest(task, vmid) || (task.id === '' && lock !== undefined))
 }
 
-function findGuestExcuse(guest: GuestModel, { model, state, facts }: Surroundings): Hold | undefined {
+function findGuestExcuse(guest: GuestModel, { model, state, assess }: Surroundings): Hold | undefined {
   const { id, running, frozen, lock, vmid } = guest
   if (!model.trusted || running === undefined)
     return { code: 'cluster-unknown', sentence: 'It is not known whether the guest is running.' }
   if (isSilenced(guest)) return { code: 'tag', sentence: 'The guest has the tag no-alert or maintenance.' }
   if (!running)
-    return { code: isStoppedOnPurpose(guest, facts) ? 'shut-down' : 'stopped', sentence: 'The guest is stopped.' }
+    return { code: assess(guest).cause === 'person' ? 'shut-down' : 'stopped', sentence: 'The guest is stopped.' }
   if (frozen === 'suspended') return { code: 'frozen', sentence: 'The guest is asleep.' }
-  if (frozen !== undefined || state.alerts[toRecordKey('ProxmoxGuestHung', `${model.cluster}/${id}`)]?.raised?.holds)
+  if (frozen !== undefined || isReportedHung(state.alerts, `${model.cluster}/${id}`))
     return { code: 'frozen', sentence: 'The guest is paused or hung.' }
   if (isLockInUse(guest, model)) return { code: 'locked', sentence: `The guest is locked (${lock}).` }
   // A console can stay open for days, and the backup of other guests can take all night.
@@ -124,14 +127,9 @@ export function isBeingWorkedOn(guest: GuestModel, surroundings: Surroundings): 
 }
 
 /** Reports whether the owner no longer expects a guest's applications to answer, so that their outage ends. */
-export function isRetired(guest: GuestModel, { model, facts }: Surroundings): boolean {
-  const { stoppedMs = Infinity } = facts.guestRuns?.[guest.id] ?? {}
-  return isSilenced(guest) || (isStoppedOnPurpose(guest, facts) && model.at.wallMs - stoppedMs >= RETIRED_AFTER_MS)
-}
-
-function isStoppedOnPurpose({ id }: GuestModel, { guestRuns }: ExternalFacts): boolean {
-  const cause = guestRuns?.[id]?.stop?.cause
-  return cause === 'person' || cause === 'node-stop'
+export function isRetired(guest: GuestModel, { model, assess }: Surroundings): boolean {
+  const { cause, stoppedMs = Infinity } = assess(guest)
+  return isSilenced(guest) || (cause === 'person' && model.at.wallMs - stoppedMs >= RETIRED_AFTER_MS)
 }
 
 /** Returns the time since a guest's system booted. Proxmox's uptime of a VM runs on across a reset and a reboot from inside. */

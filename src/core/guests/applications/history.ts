@@ -1,7 +1,4 @@
-import { toRecordKey } from '../../alert-catalog/names.ts'
 import { isSilenced } from '../../cluster/guest-state.ts'
-import { isLoss } from '../../cluster/guest-stops.ts'
-import type { GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
 import type {
   Application,
@@ -27,7 +24,6 @@ const UNEXPLAINED_STOP_MS = 2 * MINUTE_MS
 const RECENT_FAILURE_MS = 15 * MINUTE_MS
 /** A machine without a hardware clock boots in the past, so a clock is trusted only after this long without a jump. */
 const STEADY_CLOCK_MS = HOUR_MS
-const CRASHED_RUN_STATES = new Set(['internal-error', 'guest-panicked'])
 
 /** A period that is recorded once it has been observed for `delayMs`. */
 type Observed = ApplicationPeriod & { readonly delayMs?: number }
@@ -109,18 +105,15 @@ function findGuestFailure(
   periods: Periods,
   surroundings: Surroundings,
 ): Observed | undefined {
-  const { state, model, facts } = surroundings
+  const { model, facts, assess } = surroundings
   if (isSilenced(guest)) return undefined
-  const { stop, onboot, failedS } = facts.guestRuns?.[guest.id] ?? {}
+  const { condition, cause, stop, failedMs = Infinity } = assess(guest)
+  const { onboot, failedS } = facts.guestRuns?.[guest.id] ?? {}
   const outage = { state: 'down', sinceMs: now.wallMs } as const
-  const hang = state.alerts[toRecordKey('ProxmoxGuestHung', `${model.cluster}/${guest.id}`)]?.raised
-  if (hang?.holds) return { ...outage, sinceMs: Math.min(hang.facts?.outageMs ?? Infinity, now.wallMs) }
-  if (
-    isLoss(stop) ||
-    CRASHED_RUN_STATES.has(guest.frozen ?? '') ||
-    (stop === undefined && isOnDeadNode(guest, surroundings))
-  )
-    return outage
+  if (condition === 'hung') return { ...outage, sinceMs: Math.min(failedMs, now.wallMs) }
+  const hasNodeFailed =
+    condition === 'node-down' && stop === undefined && !facts.nodesExpectedDown?.includes(guest.node)
+  if ((cause === 'failure' && condition !== 'booting' && condition !== 'stuck') || hasNodeFailed) return outage
   // A crash looks like `poweroff` from inside, so it counts only for a guest that is meant to run.
   const isUnexplained = stop?.cause === 'ha' || (stop?.cause === 'unknown' && (onboot || origin !== 'found'))
   if (isUnexplained && periods.length > 0) return { ...outage, delayMs: UNEXPLAINED_STOP_MS }
@@ -130,12 +123,4 @@ function findGuestFailure(
   const afterLastOutage = periods[periods.findLastIndex(({ state }) => state === 'down') + 1]
   const isMissed = afterLastOutage !== undefined && afterLastOutage.sinceMs < sinceMs
   return isMissed && ageMs < RECENT_FAILURE_MS ? { state: 'down', sinceMs } : undefined
-}
-
-function isOnDeadNode(guest: GuestModel, { state, model, facts, toHoldTarget }: Surroundings): boolean {
-  if (facts.nodesExpectedDown?.includes(guest.node)) return false
-  if (model.trusted && model.nodes.some(({ name, online }) => name === guest.node && online)) return false
-  const verdict = state.liveHosts[toHoldTarget(guest).host ?? '']?.verdict
-  // A node that has only left its cluster still runs its guests.
-  return verdict === 'down' || verdict === 'wedged' || (model.trusted && verdict === undefined)
 }

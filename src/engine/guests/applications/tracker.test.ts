@@ -4,6 +4,7 @@ import { GUEST, JELLYFIN } from '../../../../test/support/core/guest-application
 import { isLeaderRecording } from '../../../app/proxmox/application-inputs.ts'
 import { recordReplies, updateRecord } from '../../../core/guests/applications/health.ts'
 import { sumByDay } from '../../../core/guests/applications/periods.ts'
+import { findHang } from '../../../core/guests/hang-report.ts'
 import { addMs, DAY_MS, HOUR_MS, MINUTE_MS } from '../../../core/time.ts'
 import { computeAvailability } from '../../../http/views/availability.ts'
 import { ApplicationTracker, answerApplications } from './tracker.ts'
@@ -40,7 +41,7 @@ function open(fields = {}) {
     journal: { write },
     applications: {
       policy: () => policy,
-      facts: () => ({}),
+      facts: () => ({ findHang: (id) => findHang(state.alerts, `main/${id}`) }),
       marks: { getWatchedMs: () => site.watchedMs, markWatched: (_, wallMs) => (site.watchedMs = wallMs) },
       isLeaderRecording: () => isLeaderRecording(site.pair),
     },

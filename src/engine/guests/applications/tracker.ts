@@ -1,3 +1,5 @@
+import { assessGuest } from '../../../core/assessment/assess.ts'
+import { createClusterContext } from '../../../core/checks/frame/context.ts'
 import { listConfirmableIds } from '../../../core/checks/guests/application-results.ts'
 import type { ApplicationFacts } from '../../../core/cluster/external-facts.ts'
 import type { ClusterModel, GuestModel } from '../../../core/cluster/model-types.ts'
@@ -131,7 +133,15 @@ export class ApplicationTracker implements ApplicationFacts {
   getSurroundings(): Surroundings {
     const { state, applications, toHoldTarget } = this.#deps
     const model = this.#deps.model()
-    return { state: state(), model, facts: applications.facts(), toHoldTarget: (guest) => toHoldTarget(guest, model) }
+    const facts = applications.facts()
+    const context = createClusterContext(model, { ...applications.getCheckInputs?.(), evidence: facts })
+    return {
+      state: state(),
+      model,
+      facts,
+      toHoldTarget: (guest) => toHoldTarget(guest, model),
+      assess: (guest) => assessGuest(guest, context),
+    }
   }
 
   createRestartContext(surroundings: Surroundings): RestartContext {
