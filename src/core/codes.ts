@@ -344,6 +344,7 @@ export const EVENT_CODES = {
   ],
   'applications-changed': ['info', 'An operator has changed how the applications of a guest are watched.'],
   'guest-recovering': ['warning', 'A hung VM is being reset.'],
+  'guest-reset-helped': ['info', 'A VM has shown a sign of life after its reset.'],
   'guest-recovery-failed': ['warning', 'An attempt to reset a hung VM failed or could not be confirmed.'],
   'guest-order': ['info', 'An operator requested that a guest be started, resumed, restarted or reset.'],
   'guest-order-failed': ['warning', 'An operator’s request to start, resume or reset a guest failed.'],

@@ -404,6 +404,15 @@ spec:
             summary: "{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} has stopped answering during its backup"
             description: An application that rings has not answered for an hour (or a longer `downAfter`) during the backup of its guest. Open the backup’s task log. If it is not making progress, stop the task.
             runbook_url: docs/runbook.md#pveapplicationstalled
+        - alert: PveGuestAddressLost
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestAddressLost"})
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} has lost its IPv4 address"
+            description: A guest has had no IPv4 address for 15 minutes, and its applications answer only on IPv6. The alert ends after a week, because that may be intended. Check your DHCP server, and the network settings in the guest.
+            runbook_url: docs/runbook.md#pveguestaddresslost
         - alert: PveGuestDiskFull
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestDiskFull"})
           for: 10m
@@ -458,6 +467,14 @@ spec:
             summary: "{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} shows no sign of life"
             description: "A guest runs again after a failure, but after 15 minutes shows none of the signs of life that it had before: its agent, a ping or an application. Open its console in Proxmox: it may be stuck in its boot."
             runbook_url: docs/runbook.md#pvegueststuck
+        - alert: PveGuestRebooting
+          expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestRebooting"})
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} keeps rebooting"
+            description: A guest has booted eight times within an hour. Check its task history in Proxmox, and the log of its last boot.
+            runbook_url: docs/runbook.md#pveguestrebooting
         - alert: PveGuestFrozen
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestFrozen"})
           for: 1m

@@ -75,7 +75,12 @@ export function readAnnouncement(
     const sentMs =
       incident && rows.timeline(incident.id, MAX_TIMELINE_ENTRIES).find(({ kind }) => kind === 'sent')?.atMs
     const isAcknowledged = [announcement, ...related].some((alert) => findIncident(alert)?.acknowledged !== undefined)
-    return { sentMs, isAcknowledged: isAcknowledged || (sentMs !== undefined && incident?.muted !== undefined) }
+    const isCancelled = sentMs !== undefined && incident?.muted !== undefined
+    return {
+      sentMs,
+      isAcknowledged: isAcknowledged || isCancelled,
+      ...(incident?.muted?.by === 'silence' && { isMuted: true }),
+    }
   })
   return result.ok ? result.value : undefined
 }

@@ -251,6 +251,8 @@ export class ClusterService {
               .flatMap(({ providers }) => providers.flatMap(({ host }) => host ?? [])),
           isNodeDead: (node, model) => isNodeDead(state(), model, node),
           findHang: (id) => findHang(state().alerts, `${cluster}/${id}`),
+          findOutages: (id) => state().guestRecords[`${cluster}/${id}`]?.outages,
+          countBoots: (id) => this.#guests.getMonitor(cluster)?.outages.countBoots(id) ?? 0,
           wasReportedHung: (id, since) => this.#guests.getMonitor(cluster)?.wasReportedHung(id, since) === true,
           findSignWait: (id, run, model) => {
             // The first evaluation begins before the guests have a monitor.

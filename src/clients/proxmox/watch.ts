@@ -34,6 +34,7 @@ import {
 import { createRestorePointApi } from './client/restore-points.ts'
 import { createVmApi } from './guests/vm-api.ts'
 import { EndpointPoller } from './polling/endpoint-poller.ts'
+import { MissingGuests } from './polling/missing-guests.ts'
 import { RelayedNodes } from './polling/relayed-nodes.ts'
 import { StaleNodes } from './polling/stale-nodes.ts'
 import { TaskLogCache } from './polling/tasks-section.ts'
@@ -84,6 +85,7 @@ class PollingClusterWatch implements WritableCluster {
   readonly #listeners = new Set<() => void>()
   readonly #client: ClusterClient
   readonly #staleNodes: StaleNodes
+  readonly #missingGuests = new MissingGuests()
   readonly #relayedNodes: RelayedNodes
   readonly #closing = new AbortController()
   #views: ClusterViews | undefined
@@ -153,7 +155,9 @@ class PollingClusterWatch implements WritableCluster {
 
   views(): ClusterViews {
     this.#views ??= {
-      ...this.#staleNodes.correct(collectClusterViews(this.cluster, this.#pollers, this.#currentRoles())),
+      ...this.#staleNodes.correct(
+        this.#missingGuests.complete(collectClusterViews(this.cluster, this.#pollers, this.#currentRoles())),
+      ),
       relayed: this.#relayedNodes.readings,
     }
     return this.#views
@@ -248,6 +252,7 @@ class PollingClusterWatch implements WritableCluster {
     const { status, resources } = poller.readings
     if (!status?.value.quorate || resources === undefined || this.#currentRoles().foreignEndpoints.has(poller)) return
     const { members } = status.value
+    this.#missingGuests.follow(resources, poller.readings.tasks?.value)
     this.#staleNodes.follow(resources, (node) => members.some(({ name, online }) => name === node && online))
     if (poller.errors.status === undefined)
       this.#relayedNodes.follow(poller, listUnreachedMembers(this.#pollers, this.#currentRoles()))

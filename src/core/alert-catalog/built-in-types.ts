@@ -188,8 +188,8 @@ export type AlertFacts = {
   readonly orderFailedMs?: number
   /** When a flapping application went down to stay down, or 0 if it has not. */
   readonly relapsedMs?: number
-  /** Set if an application has failed during the backup of its guest. */
-  readonly isInBackup?: true
+  /** The names of the applications that are down, for the list of past problems. */
+  readonly applicationNames?: readonly string[]
 }
 
 /**

@@ -31,12 +31,12 @@ export const GUEST_ALERTS = {
     stake: 'availability',
     about: 'guest',
     kind: 'observed',
-    means: 'A VM is hung and is not being reset, or its watchdog device has paused it.',
+    means: 'A VM or its QEMU process is hung and is not being reset, or its watchdog device has paused it.',
     forMs: 0,
     keepFiringMs: 0,
-    summary: (subject, { guestTitle }) => {
+    summary: (subject, { guestTitle, hang }) => {
       const [cluster, ...id] = subject.split('/')
-      return `VM ${guestTitle ?? id.join('/')} in cluster ${cluster} is hung`
+      return `VM ${guestTitle ?? id.join('/')} in cluster ${cluster} ${hang === 'of-process' ? 'does not respond' : 'is hung'}`
     },
     resolution: 'The VM is no longer considered hung.',
   },

@@ -8,9 +8,13 @@ import type { ApplicationFailure, Excuse, GuestFacts } from './types.ts'
 // This file says which of a guest's dead applications ring, and what excuses them.
 
 /** However its restart is delayed, an application rings once its probes have failed for this long. */
-const RESTART_PATIENCE_MS = 29 * MINUTE_MS
+const RESTART_PATIENCE_MS = 28.5 * MINUTE_MS
 /** An application gets this long after its guest's first sign of life, even if the boot was stuck until then. */
 const AFTER_SIGN_MS = 2.5 * MINUTE_MS
+
+/** An alert that is still firing does not ring while its guest has a later failure, or is coming back from one. */
+export const SUPERSEDED: Excuse = { code: 'superseded', sentence: 'Something else has happened to the guest since.' }
+const ANSWERING: Excuse = { code: 'answer', sentence: 'It has answered the last probe.' }
 
 /** An application without a choice may have been removed, so it rings only if restarts have not helped. */
 export function isWorthRinging(
@@ -31,14 +35,23 @@ export function listApplicationFailures(
     if (application.state !== 'down' || application.down === undefined) return []
     const { sinceMs } = application.down
     const rings = isWorthRinging(report, application)
+    const guestExcuse = findGuestExcuse(guest, standing, facts)
     const excuses = [
-      findGuestExcuse(guest, standing, facts),
+      guestExcuse,
       findRestartExcuse(report, application, facts),
       findProbeExcuse(guest, report, application, facts),
-      rings && report.restart === undefined ? findConsoleExcuse(guest, sinceMs, sinceMs, facts) : undefined,
+      ...(rings && report.restart === undefined ? listOwnersWork(guest, sinceMs, facts) : []),
+      guestExcuse && SUPERSEDED,
+      application.isAnswering ? ANSWERING : undefined,
     ]
     return { application, sinceMs, rings, excuses: keepCurrent(excuses, facts) }
   })
+}
+
+/** A start is the owner's attempt at a cure if it came after the failure. */
+function listOwnersWork(guest: GuestModel, sinceMs: number, facts: GuestFacts): (Excuse | undefined)[] {
+  const start = findStartExcuse(guest, facts)
+  return [findConsoleExcuse(guest, sinceMs, sinceMs, facts), (start.sinceMs ?? 0) > sinceMs ? start : undefined]
 }
 
 /** A guest and its applications fail as one, and the guest has alerts of its own. */

@@ -1,21 +1,34 @@
 import { isManagedByHa, shouldRun } from '../cluster/guest-state.ts'
+import { MISSED_AFTER_S } from '../cluster/guest-stops.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
+import { getNodeTimes, toWallMs } from '../cluster/node-times.ts'
+import type { GuestOutages } from '../state/features/guests.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
 import { type Instant, MINUTE_MS } from '../time.ts'
 import { listApplicationFailures } from './applications.ts'
 import { findStanding, type Standing } from './condition.ts'
 import { listExcuses } from './excuses.ts'
-import { EXCUSE_EFFECTS, type Excuse, type Excused, type GuestAssessment, type GuestFacts } from './types.ts'
+import { countFailures, REPEATED_FAILURE_COUNT } from './outages.ts'
+import {
+  type ApplicationFailure,
+  EXCUSE_EFFECTS,
+  type Excuse,
+  type Excused,
+  type GuestAssessment,
+  type GuestFacts,
+} from './types.ts'
 
 // The assessment says what a guest is doing. Checks, problems, remedies and screens say what follows from that.
 
-export { isWorthRinging } from './applications.ts'
+export { isWorthRinging, SUPERSEDED } from './applications.ts'
 export { findExplainingTask } from './excuses.ts'
 
 export type AssessedGuest = GuestAssessment & { readonly guest: GuestModel }
 
 /** By then, a stopped guest that should run has been reported. */
 const BRIEF_STOP_MS = 4 * MINUTE_MS
+/** A guest that boots this soon after its node has gone down with that node. */
+const NODE_BOOT_MS = 15 * MINUTE_MS
 
 const WORKING: GuestAssessment = { condition: 'working', isLeftOff: false, excuses: [], applications: [] }
 
@@ -28,11 +41,50 @@ export function assessGuest(guest: GuestModel, facts: GuestFacts): GuestAssessme
   const report = getTroubledIds(facts).has(guest.id) ? facts.evidence.applications?.describe(guest) : undefined
   if (standing.condition === 'working' && report === undefined) return WORKING
   const applications = report === undefined ? [] : listApplicationFailures(guest, standing, report, facts)
-  const startsMs = [standing.failedMs, ...applications.flatMap(({ rings, sinceMs }) => (rings ? sinceMs : []))]
-  const knownMs = startsMs.filter((ms) => ms !== undefined)
-  const sinceMs = knownMs.length === 0 ? undefined : Math.min(...knownMs)
+  const outages = facts.evidence.findOutages?.(guest.id)
+  const sinceMs = findSinceMs(standing, applications, outages)
   const excuses = listExcuses(guest, standing, sinceMs ?? facts.now.wallMs, facts)
-  return { ...standing, sinceMs, isLeftOff: isLeftOff(guest, standing), excuses, report, applications }
+  const assessment = { ...standing, sinceMs, isLeftOff: isLeftOff(guest, standing), excuses, report, applications }
+  if (!hasFailed(guest, assessment, facts)) return assessment
+  const failureCount = countFailures(outages, facts.now.wallMs)
+  // The third failure rings even if a reset is about to cure it.
+  const isRepeated = failureCount >= REPEATED_FAILURE_COUNT
+  return { ...assessment, failureCount, excuses: excuses.filter(({ code }) => code !== 'reset' || !isRepeated) }
+}
+
+function findSinceMs(
+  { failedMs }: Standing,
+  applications: readonly ApplicationFailure[],
+  outages: GuestOutages | undefined,
+) {
+  const currentMs = [failedMs ?? [], applications.flatMap(({ rings, sinceMs }) => (rings ? sinceMs : []))].flat()
+  const storedMs = outages?.isOpen ? outages.startsMs.slice(-1) : []
+  return currentMs.length === 0 ? undefined : Math.min(...currentMs, ...storedMs)
+}
+
+/** Reports whether a guest has a failure of its own. The failures of its node are counted with that node. */
+function hasFailed(guest: GuestModel, assessment: GuestAssessment, { model, now }: GuestFacts): boolean {
+  const { condition, cause, stop, failedMs = now.wallMs, applications } = assessment
+  if (isWaived(assessment) || assessment.isLeftOff) return false
+  switch (condition) {
+    case 'working':
+      return applications.some(({ rings }) => rings)
+    case 'hung':
+    case 'frozen':
+      return cause === 'failure'
+    case 'booting':
+    case 'stuck':
+      return (
+        assessment.wait !== undefined &&
+        failedMs - toWallMs(model, guest.node, getNodeTimes(model, guest.node).bootedS ?? 0) > NODE_BOOT_MS
+      )
+    case 'stopped': {
+      const isMissed = cause === 'unexplained' && shouldRun(guest) === true && explainDelay(assessment) === undefined
+      return stop?.cause === 'oom' || (isMissed && now.wallMs - failedMs >= MISSED_AFTER_S * 1000)
+    }
+    default:
+      return false
+  }
 }
 
 /** The owner of a guest with "Start at boot" expects it to come back with its node. */

@@ -22,7 +22,7 @@ export type Standing = Pick<GuestAssessment, 'condition' | 'failedMs' | 'cause' 
 
 export function findStanding(guest: GuestModel, facts: GuestFacts): Standing {
   const { model, evidence } = facts
-  const { stop, stoppedMs } = evidence.guestRuns?.[guest.id] ?? {}
+  const { stop, stoppedMs, startedMs = 0 } = evidence.guestRuns?.[guest.id] ?? {}
   const stopped = stop && { stop, ...explainStop(guest, stop, facts) }
   if (isStopped(guest, facts)) return { condition: 'stopped', stoppedMs, ...stopped }
   const wait = findWait(guest, facts)
@@ -31,8 +31,12 @@ export function findStanding(guest: GuestModel, facts: GuestFacts): Standing {
   if (guest.running === undefined || isStatusFromLastBoot(guest, model))
     return { condition: 'unknown', stoppedMs, wait, ...stopped }
   if (guest.frozen !== undefined) return { condition: 'frozen', wait, ...explainFreeze(guest, facts) }
+  // The record has yet to see this start, and to say whether a sign of life is owed.
+  if (stoppedMs !== undefined) return { condition: 'booting', stoppedMs, ...stopped }
   const hang = evidence.findHang?.(guest.id)
-  if (hang !== undefined) return { condition: 'hung', cause: 'failure', failedMs: hang.outageMs, wait }
+  // The alert about a hang outlasts a stop and a start, until the VM shows life.
+  if (hang !== undefined && (hang.outageMs ?? Infinity) > startedMs - MINUTE_MS)
+    return { condition: 'hung', cause: 'failure', failedMs: hang.outageMs, wait }
   if (wait === undefined) return { condition: 'working' }
   return { condition: isStuck(wait, facts) ? 'stuck' : 'booting', cause: 'failure', failedMs: wait.sinceMs, wait }
 }

@@ -16,6 +16,8 @@ import type { Excuse, GuestFacts } from './types.ts'
 const RECENT_CONSOLE_MS = HOUR_MS
 const CONSOLE_MS = 30 * MINUTE_MS
 const START_MS = 15 * MINUTE_MS
+/** A failure that is first seen this soon after a start has begun with it. */
+const FIRST_PROBE_MS = 3 * MINUTE_MS
 const RESET_MS = 15 * MINUTE_MS
 
 const TRANSITIONAL_HA_STATES = new Set(['migrate', 'relocate', 'recovery', 'fence', 'request_stop'])
@@ -150,7 +152,8 @@ export function findConsoleExcuse(
   const startMs = findStartMs(guest, facts)
   const isBeforeFailure = (atMs: number) => atMs <= failedMs && sinceMs - atMs < RECENT_CONSOLE_MS
   // A start task ends a moment after its console can be opened.
-  const isInBoot = (atMs: number) => startMs >= sinceMs && atMs > startMs - MINUTE_MS && atMs < startMs + START_MS
+  const isInBoot = (atMs: number) =>
+    startMs >= sinceMs - FIRST_PROBE_MS && atMs > startMs - MINUTE_MS && atMs < startMs + START_MS
   const openedMs = model.tasks
     .filter((task) => CONSOLE_TASKS.has(task.type) && isRunning(task) && isTaskForGuest(task, guest.vmid))
     .map((task) => toWallMs(model, task.node, task.startS))

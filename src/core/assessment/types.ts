@@ -44,6 +44,8 @@ export const EXCUSE_EFFECTS = {
   console: 'quiets',
   start: 'quiets',
   reset: 'quiets',
+  superseded: 'quiets',
+  answer: 'quiets',
 } as const
 
 /** The times are missing if they are not known, as for the end of a task. */

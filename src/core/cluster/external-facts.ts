@@ -3,7 +3,7 @@ import type { PowerPlanImpact } from '../queries/plan-impact.ts'
 import type { LastReboots } from '../reboots/types.ts'
 import type { ApplicationReport, FirstScanProgress, RestartOutlook, SecureUrl } from '../state/features/applications.ts'
 import type { LossCause, RepairOutlook } from '../state/features/guest-repairs.ts'
-import type { SignWait } from '../state/features/guests.ts'
+import type { GuestOutages, SignWait } from '../state/features/guests.ts'
 import type { ClockStep, Instant } from '../time.ts'
 import type { GuestRun, GuestRuns } from './guest-runs.ts'
 import type { ClusterHost } from './host-matching.ts'
@@ -83,6 +83,9 @@ export type ExternalFacts = {
   readonly findHang?: (guestId: string) => AlertFacts | undefined
   /** Reports whether `ProxmoxGuestHung` has been firing for a VM, or its wait for a sign of life has ended, since `since`. */
   readonly wasReportedHung?: (guestId: string, since: Instant) => boolean
+  readonly findOutages?: (guestId: string) => GuestOutages | undefined
+  /** Counts a guest's boots within the last hour, as far as this process has seen them. */
+  readonly countBoots?: (guestId: string) => number
   /** Returns the signs of life that a guest owes since its last failure. */
   readonly findSignWait?: (guestId: string, run: GuestRun | undefined, model: ClusterModel) => SignWait | undefined
   /** When this process began to watch the cluster. */

@@ -172,7 +172,11 @@ function skipBackupStop(guest: GuestModel, run: GuestRun, tasks: readonly Task[]
 /** Proxmox also lists a stopped VM as running while it is backed up, and a guest of the last boot just after a boot. */
 function isReallyRunning(guest: GuestModel, run: GuestRun, model: ClusterModel): boolean {
   if (guest.running !== true || guest.frozen === 'prelaunch') return false
-  if (guest.type === 'qemu' && guest.lock === 'backup' && run.stoppedMs !== undefined) return false
+  if (guest.type === 'qemu' && guest.lock === 'backup' && run.stoppedMs !== undefined) {
+    // A start during that backup lets the VM boot.
+    const task = findPowerTask(model.tasks, guest.vmid)
+    return task?.kind === 'start' && task.startS > (run.stop?.atS ?? Infinity)
+  }
   return !isStatusFromLastBoot(guest, model)
 }
 

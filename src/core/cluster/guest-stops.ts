@@ -6,19 +6,19 @@ import type { LastReboots, RebootCause } from '../reboots/types.ts'
 import { LOSS_CAUSES, type LossCause, type LostGuests } from '../state/features/guest-repairs.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant, MINUTE_S } from '../time.ts'
-import { isManagedByHa } from './guest-state.ts'
+import { isManagedByHa, shouldRun } from './guest-state.ts'
 import {
   findFailedStart,
+  listBackupsAt,
   listBootTimes,
   listBulkStops,
-  overlapsBackup,
   type PowerTask,
   wasCancelled,
 } from './guest-tasks.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
 import { getNodeTimes, STATUS_EXPIRY_S } from './node-times.ts'
 import { describeFullStorage, findMissingStorage } from './storage-problems.ts'
-import { getTaskBootS, isTaskSuccessful } from './tasks.ts'
+import { getTaskBootS, isRunning, isTaskSuccessful } from './tasks.ts'
 import type { Task } from './types.ts'
 
 // This file works out who or what has stopped a guest. Its times are in seconds on the clock of the guest's node.
@@ -81,6 +81,8 @@ export const SAME_EVENT_S = 20
 const POLL_DELAY_S = MINUTE_S
 /** systemd forces a shutdown that hangs after half an hour. A guest that powers off much later does so for its owner. */
 export const REBOOT_WANTED_S = 45 * MINUTE_S
+/** A guest that stops without a task for less than this may only be rebooting. */
+export const MISSED_AFTER_S = 3 * MINUTE_S
 const NODE_SHUTDOWN_S = 15 * MINUTE_S
 const CLEAN_REBOOTS: readonly RebootCause[] = ['clean-reboot', 'clean-shutdown', 'update']
 /** The errors of `activate_storage` and of the NFS, CIFS and RBD plugins (pve-storage). */
@@ -97,7 +99,8 @@ export function explainStop(guest: GuestModel, history: GuestHistory, evidence: 
   const isSame = found.cause === before?.cause && Math.abs(found.atS - before.atS) < SAME_EVENT_S
   const stop = isSame && found.isKeptOff === before.isKeptOff && found.nextBootS === before.nextBootS ? before : found
   const hasTask = stop.user !== undefined || stop.cause === 'node-stop'
-  if (hasTask && !stop.isDoubtful && mayBeUnintended(guest, stop, evidence.tasks)) return { ...stop, isDoubtful: true }
+  if (hasTask && !stop.isDoubtful && mayBeUnintended(guest, stop, !isSame, evidence.tasks))
+    return { ...stop, isDoubtful: true }
   const failure = findFailure(guest, history, stop, evidence) ?? stop.failure
   if (!isLoss(stop) && stop.cause !== 'ha') return failure === stop.failure ? stop : { ...stop, failure }
   const { model } = evidence
@@ -125,8 +128,10 @@ export function findFailureS(guest: GuestModel, history: GuestHistory, evidence:
   if (stop?.cause === 'power-failure' || (stoppedMs !== undefined && progress?.stopAskedAt !== undefined)) return nowS
   if (isLoss(stop)) return Math.max(stop.atS, bootedS)
   if (stop?.cause === 'person' || stop?.cause === 'update') return undefined
-  // The owner has been told that the guest is down, and must not get an all-clear for a boot that sticks.
-  if (stop?.cause === 'unknown' && isReportedDown(state, `${model.cluster}/${guest.id}`, ['stopped'])) return nowS
+  // The owner must not get an all-clear for a boot that sticks, nor miss the failure because a task had kept it quiet.
+  const isMissed = stop !== undefined && shouldRun(guest) === true && nowS - stop.atS >= MISSED_AFTER_S
+  const isReported = isReportedDown(state, `${model.cluster}/${guest.id}`, ['stopped'])
+  if (stop?.cause === 'unknown' && (isMissed || isReported)) return nowS
   if (history.node !== guest.node) return hasNodeFailed(history.node, seenS, evidence) ? nowS : undefined
   if (seenS < bootedS) {
     const known: GuestStop = stop ?? { cause: 'unknown', atS: nowS }
@@ -147,11 +152,19 @@ function hasNodeFailed(node: string, aliveS: number, { model, tasks }: StopEvide
   return (!isOnline || bootedS > aliveS) && listBulkStops(tasks, node).every(({ startS }) => startS < aliveS)
 }
 
-/** A backup in stop mode shuts its guest down as root@pam, and can fail to start it again. So can a person's restart. */
-function mayBeUnintended(guest: GuestModel, { user, atS }: GuestStop, tasks: readonly Task[]): boolean {
+/**
+ * A backup in stop mode shuts its guest down as root@pam, and can fail to start it again. So can a person's restart. A job
+ * locks each guest for its turn, so a stop that is first seen without that lock is not the job's.
+ */
+function mayBeUnintended(guest: GuestModel, { user, atS }: GuestStop, isNew: boolean, tasks: readonly Task[]): boolean {
   const hasFailedToStart = (findFailedStart(tasks, guest.vmid)?.startS ?? 0) > atS
-  return hasFailedToStart || (user === 'root@pam' && overlapsBackup(guest, atS, tasks))
+  const backups = user === 'root@pam' ? listBackupsAt(guest, atS, tasks) : []
+  // A job that has failed may have had its turn at the guest while no watchdog was looking.
+  const mayBeItsTurn = (task: Task) => task.id !== '' || (isNew && (guest.lock === 'backup' || hasFailed(task)))
+  return hasFailedToStart || backups.some(mayBeItsTurn)
 }
+
+const hasFailed = (task: Task) => !isRunning(task) && !isTaskSuccessful(task)
 
 function findFailure(
   { vmid }: GuestModel,

@@ -73,10 +73,10 @@ export function isStopForBackup({ lock, node }: GuestModel, task: PowerTask, tas
   )
 }
 
-/** Reports whether a backup that may include the guest was running at a time. A backup of several guests has no ID. */
-export function overlapsBackup({ node, vmid }: GuestModel, atS: number, tasks: readonly Task[]): boolean {
+/** Lists the backups that may include the guest, and were running at a time. A backup of several guests has no ID. */
+export function listBackupsAt({ node, vmid }: GuestModel, atS: number, tasks: readonly Task[]): Task[] {
   const candidates = ['', String(vmid)].flatMap((id) => groupById(tasks).get(id) ?? [])
-  return candidates.some(
+  return candidates.filter(
     (task) => task.type === 'vzdump' && task.node === node && task.startS <= atS && atS <= (task.endS ?? atS),
   )
 }

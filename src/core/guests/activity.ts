@@ -37,7 +37,12 @@ export function recordSample(
     sample,
     now,
   )
-  return recordRunState({ record, observations: { ...observations, sample, sampledAt: now } }, sample, now)
+  const unresponsiveSince = sample.state === 'unresponsive' ? (observations.unresponsiveSince ?? now) : undefined
+  return recordRunState(
+    { record, observations: { ...observations, sample, sampledAt: now, unresponsiveSince } },
+    sample,
+    now,
+  )
 }
 
 function recordRunning(
@@ -75,12 +80,19 @@ function recordActivity(
   return activityBytes === observations.sample?.activityBytes ? monitor : markAlive(monitor, now)
 }
 
-function markAlive({ record, observations }: GuestMonitorState, now: Instant): GuestMonitorState {
+export function markAlive({ record, observations }: GuestMonitorState, now: Instant): GuestMonitorState {
   const isAgentStopped =
     observations.agentLostAt !== undefined && elapsedMs(observations.agentLostAt, now) >= AGENT_STOPPED_AFTER_MS
   return {
     record: isAgentStopped ? { ...record, run: { ...record.run, agentAnswered: false } } : record,
-    observations: { ...observations, lastAliveAt: now, inactiveSince: now, misses: 0, areProbesDown: false },
+    observations: {
+      ...observations,
+      lastAliveAt: now,
+      inactiveSince: now,
+      unresponsiveSince: undefined,
+      misses: 0,
+      areProbesDown: false,
+    },
   }
 }
 
@@ -144,12 +156,10 @@ export function stalledMs(monitor: GuestMonitorState, now: Instant): number {
 }
 
 /** Reports whether to sample a VM that is monitored only to report hangs. Once a minute is enough while it is active. */
-export function isSampleDue(
-  { observations: { sampledAt, misses = 0 }, record }: GuestMonitorState,
-  now: Instant,
-): boolean {
-  const isSuspect = record.run.agentAnswered === true && misses > 0
-  return isSuspect || sampledAt === undefined || elapsedMs(sampledAt, now) >= MINUTE_MS
+export function isSampleDue(monitor: GuestMonitorState, now: Instant): boolean {
+  const { sampledAt, misses = 0 } = monitor.observations
+  const hasMissed = monitor.record.run.agentAnswered === true && misses > 0
+  return hasMissed || sampledAt === undefined || elapsedMs(sampledAt, now) >= MINUTE_MS
 }
 
 /**
@@ -159,6 +169,17 @@ export function isSampleDue(
 export function isPossiblyHung(monitor: GuestMonitorState, now: Instant): boolean {
   return monitor.record.run.agentAnswered === true && inactiveMs(monitor, now) >= MINUTE_MS
 }
+
+/** Like `isPossiblyHung`, but an agent that responded before the VM's last start counts too. That permits no reset. */
+export function isSuspect(monitor: GuestMonitorState, now: Instant): boolean {
+  const { run, signs } = monitor.record
+  const isAgentExpected = run.agentAnswered ?? signs?.kinds.includes('agent') === true
+  return isAgentExpected && inactiveMs(monitor, now) >= MINUTE_MS
+}
+
+export const isUnresponsive = ({ observations }: GuestMonitorState) => observations.sample?.state === 'unresponsive'
+
+export const hasMissedPings = ({ observations }: GuestMonitorState) => (observations.misses ?? 0) >= MIN_MISSED_PINGS
 
 /** Reports whether QEMU has halted the VM because its kernel signalled a panic. */
 export function hasPanicked({ observations }: GuestMonitorState): boolean {
@@ -179,11 +200,7 @@ export function isHung(
   { afterMs }: Pick<GuestRecoveryPolicy, 'afterMs'>,
   now: Instant,
 ): boolean {
-  return (
-    isPossiblyHung(monitor, now) &&
-    inactiveMs(monitor, now) >= afterMs &&
-    (monitor.observations.misses ?? 0) >= MIN_MISSED_PINGS
-  )
+  return isPossiblyHung(monitor, now) && inactiveMs(monitor, now) >= afterMs && hasMissedPings(monitor)
 }
 
 type MonitoredGuest = {
@@ -221,12 +238,14 @@ export function selectGuestsToPoll<T extends MonitoredGuest>(
     observations.lastCheckedAt ? elapsedMs(observations.lastCheckedAt, now) : Number.MAX_VALUE
   const selectQueue = (guest: T) => {
     const { restart, sample, misses = 0, wasRecoveryEnabled } = guest.monitorState.observations
+    if (isUnresponsive(guest.monitorState)) return guest.hasLockInUse ? 'none' : 'still'
     if (sample?.state !== 'running') return 'none'
     // A backup or a snapshot needs the agent to freeze the file systems.
     if (guest.isReportOnly && guest.hasLockInUse) return 'none'
     if (restart !== undefined) return 'urgent'
     const needsEvidence = isRecoveryEnabled || stalledMs(guest.monitorState, now) >= MINUTE_MS
     if (needsEvidence && isPossiblyHung(guest.monitorState, now)) return misses > 0 ? 'urgent' : 'still'
+    if (isSuspect(guest.monitorState, now) && stalledMs(guest.monitorState, now) >= MINUTE_MS) return 'still'
     // A reset requires an earlier reply to a probe, and healthy VMs were not probed while recovery was off.
     if (isRecoveryEnabled && wasRecoveryEnabled === false) return 'routine'
     return waitedMs(guest) >= getRoutineIntervalMs(guest) ? 'routine' : 'none'

@@ -2,16 +2,20 @@ import type { HoldTarget } from '../actions/hold-rules.ts'
 import { listActiveHolds } from '../actions/holds.ts'
 import type { AlertFacts } from '../alert-catalog/built-in-types.ts'
 import { toRecordKey } from '../alert-catalog/names.ts'
+import { findExplainingTask } from '../assessment/assess.ts'
+import type { GuestAssessment } from '../assessment/types.ts'
 import { isLockInUse } from '../cluster/guest-locks.ts'
-import { isSilenced } from '../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { describeInactiveStorage } from '../cluster/storage-problems.ts'
 import type { Hold } from '../codes.ts'
 import { formatDurationText } from '../format.ts'
+import type { GuestApplications } from '../state/features/applications.ts'
 import type { GuestMonitorState, GuestRecoveryPolicy } from '../state/features/guests.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
-import { isHalted, isHung, stalledMs } from './activity.ts'
+import { hasMissedPings, isHalted, isUnresponsive, stalledMs } from './activity.ts'
+import { hasAnsweredInThisRun, listWatched } from './applications/health.ts'
+import { listApplicationSigns } from './life-signs.ts'
 import { findClusterResetBlocker, isExcludedFromRecovery } from './recover.ts'
 
 // This file decides when to report a hung VM for which no reset is due. It never permits an action.
@@ -20,15 +24,16 @@ import { findClusterResetBlocker, isExcludedFromRecovery } from './recover.ts'
 export const REPORT_AFTER_MS = 4 * MINUTE_MS
 /** A reset that is due within this time reports the hang soon enough. */
 const PROMPT_RESET_MS = 5 * MINUTE_MS
+/** A boot can wait for a long time without any activity. This report still comes before its applications are down. */
+const QUIET_BOOT_MS = 13 * MINUTE_MS
 /** How long a VM is given to continue after the end of whatever explained its stall. */
 const SETTLING_MS = 2 * MINUTE_MS
 
 /**
- * Returns the reason why a hang of this VM is reported without a decision about its reset. Returns undefined if the VM
- * is silenced, or if that decision comes soon enough.
+ * Returns the reason why a hang of this VM is reported without a decision about its reset. Returns undefined if
+ * that decision comes soon enough.
  */
 export function findReportOnlyReason(guest: GuestModel, policy: GuestRecoveryPolicy | undefined): Hold | undefined {
-  if (isSilenced(guest)) return undefined
   if (policy === undefined) return { code: 'recover-off', sentence: 'It will not be reset automatically.' }
   if (isExcludedFromRecovery(guest))
     return { code: 'excluded', sentence: 'It will not be reset, because a tag excludes it.' }
@@ -41,10 +46,8 @@ export function findReportOnlyReason(guest: GuestModel, policy: GuestRecoveryPol
 
 /** Reports whether Proxmox is working on the VM, or whether its node or storage has a failure with an alert of its own. */
 export function isStallExplainedByCluster(guest: GuestModel, model: ClusterModel, lock: string | undefined): boolean {
-  if (isLockInUse(guest, model, lock)) return true
-  // A node's backup job can run for hours, and locks the one VM that it is working on.
-  const task = guest.task?.type === 'vzdump' && guest.task.id === '' ? undefined : guest.task
-  const blocker = findClusterResetBlocker({ ...guest, task, lock: undefined }, model)
+  if (isLockInUse(guest, model, lock) || findExplainingTask(guest, model) !== undefined) return true
+  const blocker = findClusterResetBlocker({ ...guest, task: undefined, lock: undefined }, model)
   // A slow Ceph raises only a warning, which does not say that VMs have stopped working.
   return blocker?.code === 'storage' ? describeInactiveStorage(guest, model) !== undefined : blocker !== undefined
 }
@@ -58,12 +61,35 @@ export function isStallExplainedBySite(state: State, target: HoldTarget, now: In
   return listActiveHolds(state, 'guest-recovery', target, now, ['maintenance', 'work', 'battery']).length > 0
 }
 
+/** Returns for how long a VM has shown no sign of life. */
+export function measureHangMs(monitor: GuestMonitorState, now: Instant): number {
+  const { unresponsiveSince } = monitor.observations
+  return unresponsiveSince === undefined ? stalledMs(monitor, now) : elapsedMs(unresponsiveSince, now)
+}
+
 /** Judges the VM at the time of its last sample, so that a node that stops responding does not make it look hung. */
-export function shouldReportHang(monitor: GuestMonitorState): boolean {
+function hasHungLongEnough(monitor: GuestMonitorState): boolean {
   const { sampledAt, reportDeferredAt } = monitor.observations
-  if (sampledAt === undefined) return false
-  if (reportDeferredAt !== undefined && elapsedMs(reportDeferredAt, sampledAt) < SETTLING_MS) return false
-  return isHung(monitor, { afterMs: REPORT_AFTER_MS }, sampledAt) && stalledMs(monitor, sampledAt) >= REPORT_AFTER_MS
+  if (sampledAt === undefined || measureHangMs(monitor, sampledAt) < REPORT_AFTER_MS) return false
+  return reportDeferredAt === undefined || elapsedMs(reportDeferredAt, sampledAt) >= SETTLING_MS
+}
+
+/** Returns the kind of hang to report now, if any. A VM that owes a sign of life after a failure is reported as stuck. */
+export function findReportableHang(
+  monitor: GuestMonitorState,
+  applications: GuestApplications,
+  { wait }: GuestAssessment,
+): 'usual' | 'of-process' | 'in-boot' | undefined {
+  if (!hasHungLongEnough(monitor)) return undefined
+  if (isUnresponsive(monitor))
+    return listApplicationSigns(applications, REPORT_AFTER_MS).length > 0 ? undefined : 'of-process'
+  if (!hasMissedPings(monitor)) return undefined
+  if (monitor.record.run.agentAnswered) return 'usual'
+  // The sign of life that has ended a wait may be newer than the last sample.
+  const { hangEndedAt } = monitor.observations
+  if (hangEndedAt !== undefined && elapsedMs(hangEndedAt, applications.now) < REPORT_AFTER_MS) return undefined
+  const hasBooted = listWatched(applications).some(({ id }) => hasAnsweredInThisRun(applications, id))
+  return wait === undefined && (hasBooted || applications.uptimeMs >= QUIET_BOOT_MS) ? 'in-boot' : undefined
 }
 
 /** `key` has the form `CLUSTER/qemu/100`. */
@@ -73,6 +99,17 @@ export function findHang(alerts: State['alerts'], key: string): AlertFacts | und
 }
 
 export const isReportedHung = (alerts: State['alerts'], key: string) => findHang(alerts, key) !== undefined
+
+/** Returns the reason why not even an operator may have a VM reset that is reported as hung. */
+export function findHangBlocker({ vmid }: Pick<GuestModel, 'vmid'>, { hang }: AlertFacts): Hold | undefined {
+  if (hang === 'of-process') {
+    // For an HA guest, `qm stop` only queues a request, which would override a start that follows at once.
+    const sentence = `A reboot or a reset would fail. Stop the VM and start it again: \`qm stop ${vmid} && qm wait ${vmid} && qm start ${vmid}\`.`
+    return { code: 'wrong-state', sentence }
+  }
+  const sentence = 'Its agent has not responded since it was started, so it may be waiting at its console.'
+  return hang === 'in-boot' ? { code: 'wrong-state', sentence } : undefined
+}
 
 /** Says how the owner can reset a hung VM. It leaves the button out if `blocker` would refuse that. */
 export function adviseOnReset(

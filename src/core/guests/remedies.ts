@@ -20,7 +20,7 @@ export function chooseGuestRemedy(guest: GuestModel, facts: GuestFacts, state: S
     if (order !== undefined || condition === 'stopped') return order
   }
   // A panic or a watchdog device freezes a VM, and is reported as a hang too.
-  if (guest.running && isResetOffered(state, `${model.cluster}/${guest.id}`, model.at)) return 'reset'
+  if (guest.running && isResetOffered(state, guest, model)) return 'reset'
   const isRestartDue = applications.length > 0 && report?.restart?.stage !== 'sent'
   return condition === 'working' && isRestartDue ? 'restart' : undefined
 }

@@ -1,5 +1,5 @@
 import type { ExternalFacts } from '../cluster/external-facts.ts'
-import type { GuestModel } from '../cluster/model-types.ts'
+import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import type { Hold } from '../codes.ts'
 import {
   type GuestMonitorState,
@@ -12,7 +12,7 @@ import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
 import { isHalted, stalledMs } from './activity.ts'
 import { checkOwnGuest, checkPrivilege } from './applications/restart-evidence.ts'
 import { checkConsole } from './applications/restart-order.ts'
-import { isReportedHung, REPORT_AFTER_MS } from './hang-report.ts'
+import { findHang, findHangBlocker, REPORT_AFTER_MS } from './hang-report.ts'
 import {
   findClusterResetBlocker,
   findMultipleHungGuestsBlocker,
@@ -32,9 +32,10 @@ const NOT_HUNG = { code: 'wrong-state', sentence: 'It is not reported as hung.' 
 export function collectResetOrderEvidence(context: OrderContext): ResetOrderEvidence {
   const { guest, model, state, privileges, now } = context
   const monitorState = context.guestStates.get(guest.id) ?? INITIAL_GUEST_MONITOR_STATE
+  const hang = findHang(state.alerts, `${model.cluster}/${guest.id}`)
   const blocker =
     checkOwnGuest(guest, model.cluster, state) ??
-    (isReportedHung(state.alerts, `${model.cluster}/${guest.id}`) ? undefined : NOT_HUNG) ??
+    (hang === undefined ? NOT_HUNG : findHangBlocker(guest, hang)) ??
     checkResetPrivilege(guest, privileges) ??
     checkConsole(guest) ??
     findClusterResetBlocker(guest, model, guest.lock ?? monitorState.observations.sample?.lock) ??
@@ -98,7 +99,13 @@ export function isAgentAwaited({ record, observations }: GuestMonitorState): boo
   return record.run.agentAnswered === true && observations.healthySince === undefined
 }
 
-/** `key` has the form `CLUSTER/qemu/100`. `decideResetOrder` may still refuse the reset. */
-export function isResetOffered(state: State, key: string, now: Instant): boolean {
-  return isReportedHung(state.alerts, key) && !isBootingAfterOrder(state.guestRecords[key], now)
+/** `decideResetOrder` may still refuse the reset. */
+export function isResetOffered(state: State, guest: GuestModel, { cluster, at }: ClusterModel): boolean {
+  const key = `${cluster}/${guest.id}`
+  const hang = findHang(state.alerts, key)
+  return (
+    hang !== undefined &&
+    findHangBlocker(guest, hang) === undefined &&
+    !isBootingAfterOrder(state.guestRecords[key], at)
+  )
 }

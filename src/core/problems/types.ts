@@ -83,6 +83,14 @@ export type ProblemAlert = {
   readonly isBooting?: boolean
   /** What keeps the alert from ringing for now, according to the assessment of its guest. */
   readonly quiet?: Excuse
+  /** The number of its guest's failures within a day, while the latest one lasts. */
+  readonly failureCount?: number
+  /** When its guest has stopped again, after a start that the alert has outlasted. */
+  readonly stoppedAgainMs?: number
+  /** Set if a flapping application has stayed down, which makes its alert worse. */
+  readonly isLastingRelapse?: boolean
+  /** The names of the applications that it reports. */
+  readonly applicationNames?: readonly string[]
   /** Set while the alert announces an action that the owner can still cancel. */
   readonly isAnnouncement?: true
   /** When a failure stopped the alert's guest. */

@@ -76,3 +76,22 @@ export function createGuestEventFilter(
       ? titles.some((title) => sentence.includes(title)) || (isIdUnique && idPattern.test(sentence))
       : facts.guest === `${cluster}/${id}`
 }
+
+/** Returns the names of the applications that an alert reports. `detail` is that of its problem. */
+export function findApplicationNames({ name, summary }: { name?: string; summary: string }, detail = ''): string[] {
+  if (name !== 'PveApplicationRestart') return findNamesInSentence(summary)
+  // Version 0.8.0 named the applications with their probes, and 0.9.0 in its first sentence.
+  const probed = [...detail.matchAll(/(?:fail|;) for (.+?): /g)].flatMap(([, list = '']) => splitTitles(list))
+  const named = findNamesInSentence(detail.split(' The probes of ')[0] ?? '')
+  return named.length > 0 ? named : probed
+}
+
+function findNamesInSentence(sentence: string): string[] {
+  const [, several] = /^In \S+ \(\d+\), (.+?) do not answer\./.exec(sentence) ?? []
+  const [, one] =
+    /^(?:The application on )?(.+?) in \S+ \(\d+\)(?: in cluster \S+)? (?:is down|has stopped)/.exec(sentence) ?? []
+  return splitTitles(several ?? one ?? '').filter((name) => name !== '')
+}
+
+const splitTitles = (list: string) =>
+  list.split(/(?<=[\d)])(?:,| and) /).map((title) => title.replace(/ \(port .+\)$/, ''))

@@ -555,6 +555,8 @@ export type EventFacts = {
   readonly guest?: string
   /** Set if an operator has ordered the reset of the guest. */
   readonly isOrdered?: true
+  /** Set if the guest that is being reset has failed for the third time within a day. */
+  readonly isRepeated?: true
   /** Why the guest had to be brought back. */
   readonly loss?: LossCause
   /** Why power was cut, unless it was to recover a host that had failed. */

@@ -50,6 +50,7 @@ const ALERT_FACTS = {
   applicationIds: 'omit',
   ...keep('outageMs', 'isAsleep', 'isDisruptive', 'freeRatio', 'failedMembers'),
   ...keep('isIntended', 'relapsedMs', 'isInBackup', 'hang'),
+  applicationNames: 'omit',
   extent: 'omit',
   firstDisk: 'omit',
 } as const
@@ -112,7 +113,7 @@ export const ACTION_KEY = {
 }
 
 export const EVENT_FACTS: Rule<EventFacts> = {
-  ...keep('plannedAs', 'mode', 'loss', 'isOrdered'),
+  ...keep('plannedAs', 'mode', 'loss', 'isOrdered', 'isRepeated'),
   ...codes('action'),
   ...keys('guest', 'ups'),
   ...text('basis'),
@@ -479,6 +480,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
       ...keep('kinds', 'atS', 'resetCount', 'resetS', 'isOwnAddress', 'pausedS', 'countedFromS'),
       ...keys('address'),
     },
+    outages: keep('startsMs', 'isOpen'),
     lines: 'omit',
     run: { ...keep('paused', 'needsResume', 'agentAnswered'), ...keys('process', 'bootId', 'answeredAt') },
   },
@@ -496,6 +498,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     ...keep('mayRestart', 'chosenMs', 'restarts', 'rebootRequestedS'),
     applications: 'omit',
     address: 'omit',
+    lostAddress: 'omit',
     absences: 'omit',
     stalls: 'omit',
     logins: 'omit',
@@ -643,7 +646,7 @@ const RESET: Rule<RecordedReset> = {
       'wasUnavailable',
     ),
     restart: keep('stage', 'at'),
-    announcement: keep('sentMs', 'isAcknowledged'),
+    announcement: keep('sentMs', 'isAcknowledged', 'isMuted'),
     blocker: HOLD,
     stallCause: HOLD,
     policy: keep('afterMs', 'bootGraceMs', 'maxResetsPerOutage', 'maxResetsPerDay', 'clearAfterHealthyMs'),
@@ -660,6 +663,7 @@ const RESET: Rule<RecordedReset> = {
         },
         wasRecoveryEnabled: 'omit',
         hangEndedAt: 'omit',
+        unresponsiveSince: 'omit',
         reportDeferredAt: 'omit',
         faults: keep('count', 'changedAt'),
         restart: 'omit',

@@ -1,7 +1,7 @@
 import { oldestMajorVersion } from '../audit/access/features.ts'
 import { findMissingPrivileges, type Permissions } from '../audit/access/privileges.ts'
 import { explainIdleReplication, isManagedByHa } from '../cluster/guest-state.ts'
-import { findPowerTask, findShutdownTask, overlapsBackup } from '../cluster/guest-tasks.ts'
+import { findPowerTask, findShutdownTask, listBackupsAt } from '../cluster/guest-tasks.ts'
 import { detectHaTransition, MOVING_SERVICE_STATES } from '../cluster/ha-transition.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { getNodeTimes, isStatusFromLastBoot, STATUS_LAG_S } from '../cluster/node-times.ts'
@@ -139,7 +139,7 @@ function findStopTaskTime({ vmid, node }: GuestModel, model: ClusterModel): Inst
 function hasStopTask(guest: GuestModel, model: ClusterModel): boolean {
   const task = findPowerTask(model.tasks, guest.vmid)
   if (task?.kind !== 'stop' || guest.lock !== undefined) return false
-  if (task.user === 'root@pam' && overlapsBackup(guest, task.startS, model.tasks)) return false
+  if (task.user === 'root@pam' && listBackupsAt(guest, task.startS, model.tasks).length > 0) return false
   const { nowS, bootedS = nowS } = getNodeTimes(model, guest.node)
   return task.startS > bootedS && Math.abs(nowS - (task.endS ?? nowS)) < STATUS_LAG_S
 }

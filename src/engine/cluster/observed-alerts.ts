@@ -1,7 +1,7 @@
 import { findGravityChange, withoutBriefFaults } from '../../core/alert-catalog/worsening.ts'
 import { CHECK_ALERTS, isCheckAlert } from '../../core/checks/catalog.ts'
 import type { OpenAlert, SourceKind } from '../../core/checks/frame/check.ts'
-import type { AlertObservation } from '../../core/checks/frame/evaluate.ts'
+import type { AlertObservation, CoolingAlert } from '../../core/checks/frame/evaluate.ts'
 import { withoutDurations, withoutFigures } from '../../core/format.ts'
 import { elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../core/time.ts'
 import type { ClusterMonitorDeps } from './deps.ts'
@@ -49,10 +49,10 @@ export class AlertConditionReporter {
   }
 
   /** Returns the flapping alerts whose problem has gone, each as the observation that would renew it. */
-  listCoolingDown(): readonly AlertObservation[] {
-    return Object.values(this.#deps.alerts()).flatMap(({ name, subject, flapping, raised, fired }) =>
+  listCoolingDown(): readonly CoolingAlert[] {
+    return Object.values(this.#deps.alerts()).flatMap(({ name, subject, flapping, raised, fired, overSince }) =>
       flapping === true && raised?.holds === false && isCheckAlert(name)
-        ? [{ name, subject, holds: true, sentence: `${fired?.summary}.` }]
+        ? [{ name, subject, holds: true, sentence: `${fired?.summary}.`, overSince }]
         : [],
     )
   }

@@ -1,6 +1,7 @@
 import { type Datastore, datastores } from '../../core/checks/backup-server/datastores.ts'
 import { CHECKS, collectDeclarations } from '../../core/checks/catalog.ts'
 import { type CheckInputs, createBackupServerContext } from '../../core/checks/frame/context.ts'
+import type { CoolingAlert } from '../../core/checks/frame/evaluate.ts'
 import {
   type AlertObservation,
   type OccurrenceIds,
@@ -57,7 +58,7 @@ export class WatchedBackupServer {
 
   evaluateChecks(
     sharedInputs: Pick<CheckInputs, 'open' | 'settings'>,
-    coolingDown: readonly AlertObservation[],
+    coolingDown: readonly CoolingAlert[],
   ): readonly AlertObservation[] {
     const { findings, occurrenceIds } = toAlertObservations(this.check(sharedInputs), this.#occurrenceIds, coolingDown)
     this.#occurrenceIds = occurrenceIds

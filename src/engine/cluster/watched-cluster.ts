@@ -4,6 +4,7 @@ import { buildFailoverFacts, clusterSettingsReading } from '../../core/checks/cl
 import { tokenPrivilegesReading } from '../../core/checks/cluster/lost-privileges.ts'
 import { createTokenExpiryReading } from '../../core/checks/cluster/token-expiry.ts'
 import { type CheckInputs, type ClusterInputs, createClusterContext } from '../../core/checks/frame/context.ts'
+import type { CoolingAlert } from '../../core/checks/frame/evaluate.ts'
 import {
   type AlertObservation,
   type OccurrenceIds,
@@ -180,7 +181,7 @@ export class WatchedCluster {
    */
   *evaluateChecks(
     sharedInputs: Pick<CheckInputs, 'open' | 'settings'>,
-    coolingDown: readonly AlertObservation[],
+    coolingDown: readonly CoolingAlert[],
   ): Generator<void, ClusterEvaluation> {
     const model = this.#rebuildModel()
     const { name } = this

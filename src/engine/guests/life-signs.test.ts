@@ -42,6 +42,7 @@ async function open(signs, fields = {}) {
     state: () => state,
     model: () => ({ ...MODEL, at: now, guests: [guest, neighbour] }),
     toHoldTarget: () => ({}),
+    dispatch() {},
     runsWatchdog: () => false,
     applications: {
       policy: () => ({ guests: new Map([[100, { checks }]]) }),

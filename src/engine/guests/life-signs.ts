@@ -3,7 +3,8 @@ import { isSurelyRunning, wasTurnedOff } from '../../core/cluster/guest-runs.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { getNodeTimes } from '../../core/cluster/node-times.ts'
-import { mayNeedReset } from '../../core/guests/activity.ts'
+import { formatGuestName } from '../../core/format.ts'
+import { hasPanicked, isSuspect, isUnresponsive } from '../../core/guests/activity.ts'
 import { findAddressProblem } from '../../core/guests/applications/addresses.ts'
 import { findExcuse, type Surroundings } from '../../core/guests/applications/excuses.ts'
 import {
@@ -21,6 +22,7 @@ import {
   recallOwnAddress,
   wereApplicationsProbed,
 } from '../../core/guests/life-signs.ts'
+import { isReportedDown } from '../../core/queries/guest-reports.ts'
 import type { LifeSign, LifeSigns, SignWait } from '../../core/state/features/guests.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../../core/time.ts'
 import type { VmFailure } from '../../ports/vms.ts'
@@ -61,11 +63,13 @@ export class LifeSignWatcher {
     this.#applications = applications
   }
 
-  async runRound(): Promise<void> {
+  /** `onRound` sees the guests before any wait ends. */
+  async runRound(onRound?: (surroundings: Surroundings) => void): Promise<void> {
     const now = this.#deps.clock.now()
     const isRoutine = this.#routineAt === undefined || elapsedMs(this.#routineAt, now) >= ROUTINE_INTERVAL_MS
     if (!isRoutine && !this.#isAnyBooting(now)) return
     const surroundings = this.#applications.getSurroundings()
+    onRound?.(surroundings)
     if (isRoutine) {
       this.#routineAt = now
       await this.#learn(surroundings)
@@ -106,12 +110,29 @@ export class LifeSignWatcher {
       if (!mayBeUp) return
       const reply = await this.#ask(guest, { ...wait, kinds }, surroundings)
       if (reply !== 'life') return this.#store(guest, followPause(signs, wait, reply === 'silence', nowS))
+      if (this.#owesApplication(guest, { ...wait, kinds }, surroundings))
+        return this.#store(guest, followPause({ ...signs, kinds: ['application'] }, wait, true, nowS))
+      if (signs.resetS !== undefined) this.#reportReturn(guest, surroundings)
     }
     this.#settle(guest, { kinds, address: this.#recallAddress(guest) }, surroundings)
     this.#tracker.update(guest, (state, now) => ({
       ...state,
       observations: { ...state.observations, hangEndedAt: now },
     }))
+  }
+
+  /** A guest and its applications fail as one, so one that has been reported as stuck is back only when they answer. */
+  #owesApplication(guest: GuestModel, wait: SignWait, surroundings: Surroundings): boolean {
+    if (!wait.kinds.includes('application') || this.#checkApplications(guest, wait, surroundings) !== 'silence')
+      return false
+    return isReportedDown(surroundings.state, this.#tracker.keyOf(guest.id), ['stuck'])
+  }
+
+  /** The end of an alert about the VM says the same. */
+  #reportReturn(guest: GuestModel, { state }: Surroundings): void {
+    if (isReportedDown(state, this.#tracker.keyOf(guest.id))) return
+    const sentence = `${formatGuestName(guest)} is running again after its reset.`
+    this.#tracker.report(guest, { code: 'guest-reset-helped', sentence })
   }
 
   async #ask(guest: GuestModel, wait: SignWait, surroundings: Surroundings): Promise<Reply> {
@@ -218,7 +239,8 @@ export class LifeSignWatcher {
     const { signs } = monitor.record
     const known = signs?.kinds ?? []
     // The signs that a hang has silenced are those to wait for after the reset.
-    if (isWorthAwaiting(known) && (mayNeedReset(monitor, at) || isSilentSinceReset(monitor.record))) return
+    const mayHang = hasPanicked(monitor) || isSuspect(monitor, at) || isUnresponsive(monitor)
+    if (isWorthAwaiting(known) && (mayHang || isSilentSinceReset(monitor.record))) return
     const { address = this.#recallAddress(guest), missing: before = {} } = this.#observations.get(guest.id) ?? {}
     const { kinds, missing } = followSigns(
       listValidSigns(signs, guest),

@@ -4,7 +4,8 @@ import { isLockInUse } from '../../core/cluster/guest-locks.ts'
 import type { GuestRun } from '../../core/cluster/guest-runs.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
-import { isSampleDue, selectGuestsToPoll } from '../../core/guests/activity.ts'
+import { isSampleDue, isUnresponsive, selectGuestsToPoll } from '../../core/guests/activity.ts'
+import { findLatestFailureMs } from '../../core/guests/applications/health.ts'
 import { isReportedHung } from '../../core/guests/hang-report.ts'
 import { findSignWait } from '../../core/guests/life-signs.ts'
 import { wasResetInLastDay } from '../../core/guests/recover.ts'
@@ -23,6 +24,7 @@ import { ApplicationRestarts } from './applications/restarts.ts'
 import { ApplicationTracker } from './applications/tracker.ts'
 import type { GuestMonitorDeps } from './deps.ts'
 import { LifeSignWatcher, SIGN_INTERVAL_MS } from './life-signs.ts'
+import { OutageRecorder } from './outages.ts'
 import { GuestRecovery } from './recovery.ts'
 import { GuestTracker } from './tracker.ts'
 
@@ -40,6 +42,7 @@ export class GuestMonitor {
   readonly guestStates: GuestTracker
   readonly applications: ApplicationTracker
   readonly restarts: ApplicationRestarts
+  readonly outages: OutageRecorder
   readonly #checker: ApplicationChecker
   readonly #signs: LifeSignWatcher
   #recovery: GuestRecovery
@@ -60,8 +63,9 @@ export class GuestMonitor {
     this.applications = new ApplicationTracker(deps, this.guestStates)
     this.#checker = new ApplicationChecker(deps, this.applications)
     this.restarts = new ApplicationRestarts(deps, this.applications, this.#checker, this.guestStates)
+    this.outages = new OutageRecorder(this.guestStates, this.applications)
     this.#signs = new LifeSignWatcher(deps, this.guestStates, this.applications)
-    this.#recovery = new GuestRecovery(deps, this.guestStates)
+    this.#recovery = new GuestRecovery(deps, this.guestStates, this.applications)
   }
 
   /** Polls until the monitor is stopped. Applications and signs of life have their own timers, so that their timeouts delay no reset. */
@@ -104,7 +108,7 @@ export class GuestMonitor {
   }
 
   async #pollSigns(): Promise<void> {
-    if (this.isLeader) await this.#signs.runRound()
+    if (this.isLeader) await this.#signs.runRound((surroundings) => this.outages.follow(surroundings))
   }
 
   get isLeader(): boolean {
@@ -118,7 +122,7 @@ export class GuestMonitor {
   handleRoleChange(): void {
     this.guestStates.reload()
     this.applications.forgetAll()
-    this.#recovery = new GuestRecovery(this.deps, this.guestStates)
+    this.#recovery = new GuestRecovery(this.deps, this.guestStates, this.applications)
   }
 
   previewReset(guest: GuestModel): Promise<GuestOrderPreview> {
@@ -150,7 +154,9 @@ export class GuestMonitor {
       ({ type, template, running }) => type === 'qemu' && !template && running !== undefined,
     )
     if (vms.some((guest) => guest.agent === true || this.#isWatchedClosely(guest))) await this.#readPermissions(model)
-    const watchedGuests = vms.filter((guest) => this.#isWatchedClosely(guest) || this.#shouldPing(guest))
+    const watchedGuests = vms.filter(
+      (guest) => this.#isWatchedClosely(guest) || this.#shouldPing(guest) || this.#hasFailingApplication(guest),
+    )
     const byNode = Map.groupBy(watchedGuests, ({ node }) => node)
     await Promise.all([...byNode].map(([node, guests]) => this.#pollNode(node, guests, model)))
     if (!this.deps.signal.aborted) await this.#recovery.step()
@@ -199,6 +205,11 @@ export class GuestMonitor {
   /** Reports whether a VM has a watchdog device, or `guests.recover` is on. */
   canBeReset(guest: GuestModel): boolean {
     return this.#hasDevice(guest) || this.deps.recovery() !== undefined
+  }
+
+  /** Only a sample tells a dead application from a hung QEMU process. */
+  #hasFailingApplication(guest: GuestModel): boolean {
+    return guest.running === true && findLatestFailureMs(this.applications.get(guest)) !== undefined
   }
 
   #shouldPing(guest: GuestModel): boolean {
@@ -251,7 +262,8 @@ export class GuestMonitor {
         hasLockInUse: isLockInUse(guest, model, this.guestStates.getState(guest.id).observations.sample?.lock),
       }))
       .filter(
-        ({ guest, monitorState: guestState }) => guest.agent === true || guestState.observations.restart !== undefined,
+        ({ guest, monitorState: guestState }) =>
+          guest.agent === true || guestState.observations.restart !== undefined || isUnresponsive(guestState),
       )
     // The agents are queried one at a time, because pvedaemon has only three workers.
     for (const { guest } of selectGuestsToPoll(
@@ -292,6 +304,8 @@ export class GuestMonitor {
       record,
       observations: { ...observations, lastCheckedAt: now, wasRecoveryEnabled: this.deps.recovery() !== undefined },
     }))
+    if (isUnresponsive(this.guestStates.getState(guest.id)))
+      return this.#recovery.askUnresponsiveVm(guest, this.#shouldPing(guest))
     if (guest.agent === true) {
       const agentResponded = this.#shouldPing(guest) ? await this.#recovery.checkLiveness(guest) : undefined
       if (agentResponded !== false && this.#hasDevice(guest)) await this.#readBoot(guest)

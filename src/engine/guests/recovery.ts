@@ -1,5 +1,7 @@
 import type { AlertFacts } from '../../core/alert-catalog/built-in-types.ts'
 import { isAlert, toRecordKey } from '../../core/alert-catalog/names.ts'
+import { hasStayedStopped } from '../../core/assessment/assess.ts'
+import { countFailures, REPEATED_FAILURE_COUNT } from '../../core/assessment/outages.ts'
 import type { Permissions } from '../../core/audit/access/privileges.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
@@ -10,20 +12,24 @@ import {
   hasPanicked,
   inactiveMs,
   isHalted,
+  isSuspect,
+  isUnresponsive,
+  markAlive,
   mayNeedReset,
   type ProbeReplies,
   recordAgentPing,
   recordProbeReplies,
-  stalledMs,
 } from '../../core/guests/activity.ts'
 import { findOrderHold } from '../../core/guests/applications/restart-order.ts'
 import { pausedVmAdvice } from '../../core/guests/diagnosis.ts'
 import {
   adviseOnReset,
+  findHangBlocker,
+  findReportableHang,
   findReportOnlyReason,
   isReportedHung,
   isStallExplainedByCluster,
-  shouldReportHang,
+  measureHangMs,
 } from '../../core/guests/hang-report.ts'
 import { isSilentSinceReset } from '../../core/guests/life-signs.ts'
 import {
@@ -48,12 +54,15 @@ import type { GuestMonitorState, RecordedReset } from '../../core/state/features
 import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { GuestOrderPreview, OrderGate } from '../../ports/guest-orders.ts'
 import type { OrderResponse } from '../../ports/updates.ts'
+import type { ApplicationTracker } from './applications/tracker.ts'
 import type { GuestMonitorDeps } from './deps.ts'
 import { runFinalCheck } from './final-check.ts'
 import { formatGuestWithNode, type GuestTracker } from './tracker.ts'
 
 type DecisionWithRecord = RecoveryDecision & { readonly reset: RecordedReset }
 
+/** These holds end after some minutes, and the VM is then reset. */
+const PASSING_HOLDS = ['boot-grace', 'settling']
 const NOT_RECORDED = { code: 'store-unavailable', sentence: 'The reset could not be recorded on disk.' }
 
 function withRecord(decision: RecoveryDecision, reset: RecordedReset): DecisionWithRecord {
@@ -70,14 +79,16 @@ const toPurpose = ({ record }: GuestMonitorState) => (record.resetOrderedAt ? 'g
 export class GuestRecovery {
   readonly #deps: GuestMonitorDeps
   readonly #tracks: GuestTracker
+  readonly #applications: ApplicationTracker
   /** The most recently reported reason for not resetting a hung VM, keyed by VM ID. */
   readonly #reportedReasons = new Map<string, { readonly code: string; readonly reportedAt: Instant }>()
   /** The IDs of the VMs for which a failed resume has been reported since their last reset. */
   readonly #failedResumes = new Set<string>()
 
-  constructor(deps: GuestMonitorDeps, tracks: GuestTracker) {
+  constructor(deps: GuestMonitorDeps, tracks: GuestTracker, applications: ApplicationTracker) {
     this.#deps = deps
     this.#tracks = tracks
+    this.#applications = applications
   }
 
   /**
@@ -89,7 +100,8 @@ export class GuestRecovery {
     const policy = recovery()
     const { record, observations } = this.#tracks.getState(guest.id)
     const probeGuest = () => probe(guest, record.run.answeredAt ?? [])
-    const usedToRespond = record.run.agentAnswered === true
+    const usedToRespond =
+      record.run.agentAnswered === true || isSuspect({ record, observations }, this.#deps.clock.now())
     const probesAtOnce = this.#hasResetConsent(guest) || (usedToRespond && (observations.misses ?? 0) > 0)
     const [ping, earlyReplies] = await Promise.all([vms.ping(guest), probesAtOnce ? probeGuest() : undefined])
     const agentResponded = ping.ok || ping.code === 'agent-no-reply' ? ping.ok : undefined
@@ -100,6 +112,15 @@ export class GuestRecovery {
     })
     if (agentResponded === true && replies?.responded.length === 0) await this.#probeNewAddresses(guest, replies)
     return agentResponded
+  }
+
+  /** Looks for life in a VM whose QEMU process has not answered. Silence is not recorded, so it counts towards no reset. */
+  async askUnresponsiveVm(guest: GuestModel, asksAgent: boolean): Promise<void> {
+    const { vms, probe } = this.#deps
+    const { run, signs } = this.#tracks.getState(guest.id).record
+    const addresses = run.answeredAt ?? [signs?.address ?? []].flat()
+    const [ping, { responded }] = await Promise.all([asksAgent ? vms.ping(guest) : undefined, probe(guest, addresses)])
+    if (ping?.ok || responded.length > 0) this.#tracks.update(guest, markAlive)
   }
 
   /**
@@ -124,12 +145,17 @@ export class GuestRecovery {
     for (const guest of model.guests) {
       const guestState = this.#tracks.getState(guest.id)
       if (guestState.record.run.paused === true) {
-        this.#raiseHungAlert(guest, 'watchdog', `${formatGuestWithNode(guest)} hangs. ${pausedVmAdvice(guest.vmid)}`)
+        this.#raiseHungAlert(guest, {
+          code: 'watchdog',
+          sentence: `${formatGuestWithNode(guest)} hangs. ${pausedVmAdvice(guest.vmid)}`,
+        })
       } else if (mayNeedReset(guestState, model.at)) {
         const decision = this.#decide(guest, model)
         if (decision?.action === 'reset') await this.#resetAfterFinalCheck(guest)
         else this.#skipReset(guest, decision)
         if (decision === undefined || decision.action === 'nothing') this.#reportHangWithoutReset(guest, model)
+      } else if (isSuspect(guestState, model.at) || isUnresponsive(guestState)) {
+        this.#reportHangWithoutReset(guest, model)
       } else if (this.#shouldResume(guest)) {
         await this.#resume(guest)
       } else if (policy !== undefined && guestState.record.outageResets > 0) {
@@ -272,11 +298,20 @@ export class GuestRecovery {
     const resetCountText = `This is reset number ${stateWithReset.record.resets.length} in the last 24 hours.`
     const probesText = hasPanicked(before) ? '' : ' It has also stopped responding to probes.'
     const reasonText = purpose === 'guest-order' ? ' An operator asked for this.' : probesText
-    const sentence = `${formatGuestWithNode(guest)} is hung and is being reset: ${signs}.${reasonText} ${resetCountText}`
+    const failureCount = countFailures(before.record.outages, this.#deps.clock.now().wallMs)
+    // A failure that is already on record has an alert, which rings for it.
+    const isRepeated =
+      purpose !== 'guest-order' && !before.record.outages?.isOpen && failureCount >= REPEATED_FAILURE_COUNT
+    const repeatText = isRepeated ? ` It has failed ${failureCount} times within a day, so check its log.` : ''
+    const sentence = `${formatGuestWithNode(guest)} is hung and is being reset: ${signs}.${reasonText} ${resetCountText}${repeatText}`
     this.#tracks.report(guest, {
       code: 'guest-recovering',
       sentence,
-      facts: { basis: describeResetBasis(reset), ...(purpose === 'guest-order' && { isOrdered: true }) },
+      facts: {
+        basis: describeResetBasis(reset),
+        ...(purpose === 'guest-order' && { isOrdered: true }),
+        ...(isRepeated && { isRepeated }),
+      },
       reset,
     })
     this.#failedResumes.delete(guest.id)
@@ -328,18 +363,38 @@ export class GuestRecovery {
   }
 
   #reportHangWithoutReset(guest: GuestModel, model: ClusterModel): void {
-    const { recovery, toHoldTarget, isStallExplained } = this.#deps
-    const { sample, misses = 0 } = this.#tracks.getState(guest.id).observations
-    const reason = findReportOnlyReason(guest, recovery())
-    if (reason === undefined || (misses === 0 && sample?.lock === undefined)) return
-    if (isStallExplainedByCluster(guest, model, sample?.lock) || isStallExplained(toHoldTarget(guest, model))) {
-      this.#recordTime(guest, 'reportDeferredAt')
-    } else if (shouldReportHang(this.#tracks.getState(guest.id))) {
-      const blocker = checkOtherHungVms({ guest, model, guestStates: this.#tracks.all, now: this.#deps.clock.now() })
-      const advice = `Check its storage and its console. ${adviseOnReset(guest, model, this.#tracks.getState(guest.id), blocker)}`
-      const sentence = `${formatGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. ${reason.sentence} ${advice}`
-      this.#raiseHungAlert(guest, reason.code, sentence)
-    }
+    const { toHoldTarget, isStallExplained } = this.#deps
+    const monitor = this.#tracks.getState(guest.id)
+    const { sample, misses = 0 } = monitor.observations
+    if (isSilenced(guest) || (misses === 0 && sample?.lock === undefined && !isUnresponsive(monitor))) return
+    if (isStallExplainedByCluster(guest, model, sample?.lock) || isStallExplained(toHoldTarget(guest, model)))
+      return this.#recordTime(guest, 'reportDeferredAt')
+    const hang = findReportableHang(monitor, this.#applications.get(guest), this.#assess(guest))
+    if (hang === 'usual') this.#reportUsualHang(guest, model)
+    else if (hang !== undefined) this.#reportUnusualHang(guest, hang)
+  }
+
+  #reportUsualHang(guest: GuestModel, model: ClusterModel): void {
+    const reason = findReportOnlyReason(guest, this.#deps.recovery())
+    if (reason === undefined) return
+    const blocker = checkOtherHungVms({ guest, model, guestStates: this.#tracks.all, now: this.#deps.clock.now() })
+    const advice = `Check its storage and its console. ${adviseOnReset(guest, model, this.#tracks.getState(guest.id), blocker)}`
+    const sentence = `${formatGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. ${reason.sentence} ${advice}`
+    this.#raiseHungAlert(guest, { code: reason.code, sentence })
+  }
+
+  #reportUnusualHang(guest: GuestModel, hang: 'of-process' | 'in-boot'): void {
+    const name = formatGuestWithNode(guest)
+    const blocker = findHangBlocker(guest, { hang })?.sentence
+    const sentence =
+      hang === 'of-process'
+        ? `The QEMU process of ${name} has stopped responding, and nothing in the VM replies. ${blocker}`
+        : `${name} is hung: ${this.#describeHang(guest)}. ${blocker} If it stays hung, run \`qm reset ${guest.vmid}\` on ${guest.node}.`
+    this.#raiseHungAlert(guest, { code: hang, sentence, hang })
+  }
+
+  #assess(guest: GuestModel) {
+    return this.#applications.getSurroundings().assess(guest)
   }
 
   #recordTime(guest: GuestModel, field: 'reportDeferredAt' | 'hangEndedAt'): void {
@@ -352,15 +407,16 @@ export class GuestRecovery {
   #reportBlockedReset(guest: GuestModel, { code, sentence }: Hold, reset?: RecordedReset): void {
     const stallCause = reset && 'stallCause' in reset.evidence ? reset.evidence.stallCause : undefined
     const advice = adviseOnReset(guest, this.#deps.model(), this.#tracks.getState(guest.id), stallCause)
-    this.#raiseHungAlert(
-      guest,
-      code,
-      `${formatGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. It will not be reset. ${sentence} (Reason code: ${code}) ${advice}`,
-      reset,
-    )
+    const hang = PASSING_HOLDS.includes(code) ? 'awaits-reset' : undefined
+    const text = `${formatGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. It will not be reset${hang ? ' yet' : ''}. ${sentence} (Reason code: ${code}) ${advice}`
+    this.#raiseHungAlert(guest, { code, sentence: text, hang }, reset)
   }
 
-  #raiseHungAlert(guest: GuestModel, code: string, sentence: string, reset?: RecordedReset): void {
+  #raiseHungAlert(
+    guest: GuestModel,
+    { code, sentence, hang }: Hold & Pick<AlertFacts, 'hang'>,
+    reset?: RecordedReset,
+  ): void {
     if (this.#reportedReasons.get(guest.id)?.code === code) return
     // The alert is open, and `#followOrder` reports what becomes of the order.
     if (this.#tracks.getState(guest.id).record.resetOrderedAt !== undefined) return
@@ -369,8 +425,13 @@ export class GuestRecovery {
       reset?.heldBy === 'dry-run' ? { spared: [formatGuestName(guest)], basis: describeResetBasis(reset) } : undefined
     this.#tracks.report(guest, { code: 'guest-hung', sentence, facts, reset })
     const now = this.#deps.clock.now()
-    const outageMs = Math.round(now.wallMs - stalledMs(this.#tracks.getState(guest.id), now))
-    this.#setHungAlert(guest.id, true, sentence, { guestTitle: formatGuestName(guest), outageMs, orderFailedMs: 0 })
+    const outageMs = Math.round(now.wallMs - measureHangMs(this.#tracks.getState(guest.id), now))
+    this.#setHungAlert(guest.id, true, sentence, {
+      guestTitle: formatGuestName(guest),
+      outageMs,
+      orderFailedMs: 0,
+      hang,
+    })
   }
 
   /**
@@ -389,7 +450,7 @@ export class GuestRecovery {
       this.#reportedReasons.delete(id)
       const guest = model.guests.find((candidate) => candidate.id === id)
       if (guest !== undefined) this.#recordTime(guest, 'hangEndedAt')
-      const isStopped = this.#tracks.getState(id).observations.sample?.state === 'stopped'
+      const isStopped = guest?.running === false
       // The VM may run again before this is sent, so the sentence reports its stop in the past tense.
       const outcome = isStopped ? 'was stopped, which ended its hang' : 'is no longer considered hung'
       this.#setHungAlert(id, false, `${guest === undefined ? `VM ${id}` : formatGuestName(guest)} ${outcome}.`)
@@ -401,7 +462,8 @@ export class GuestRecovery {
     if (guest === undefined) return sections.resources?.fresh === true
     const { record, observations } = this.#tracks.getState(id)
     if (record.run.paused === true) return false
-    if (observations.sample?.state === 'stopped') return true
+    // A stop and a start are the usual cure, and the VM is back only after both.
+    if (guest.running === false) return hasStayedStopped(this.#assess(guest), this.#deps.clock.now())
     if (isSilenced(guest) && !this.#hasResetConsent(guest)) return true
     // A boot that gets stuck reads from the disk too.
     if (isSilentSinceReset(record) && record.signs?.kinds.includes('agent')) return false

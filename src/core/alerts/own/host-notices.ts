@@ -126,9 +126,18 @@ export const HOST_NOTICES = {
     severity: 'warning',
     about: 'guest',
     means:
-      'A VM’s watchdog timer expired, or a hung VM is being reset by `guests.recover` or, as `info`, by an operator.',
-    events: ['guest-watchdog-expired', 'guest-reset-probable', 'guest-recovering', 'guest-recovery-failed'],
-    refine: (_context, { facts }) => (facts?.isOrdered ? { severity: 'info' } : {}),
+      'A VM’s watchdog timer expired, or a hung VM is being reset by `guests.recover` or, as `info`, by an operator. It is critical from the VM’s third failure within a day, and `info` when the VM is back.',
+    events: [
+      'guest-watchdog-expired',
+      'guest-reset-probable',
+      'guest-recovering',
+      'guest-recovery-failed',
+      'guest-reset-helped',
+    ],
+    refine(_context, { code, facts }) {
+      if (facts?.isOrdered || code === 'guest-reset-helped') return { severity: 'info' }
+      return facts?.isRepeated ? { severity: 'critical' } : {}
+    },
     summary: firstClause,
   }),
 } satisfies Record<string, OwnAlert>

@@ -79,6 +79,7 @@ export function raiseAlert(
       ...change,
       firstStep: facts?.firstStep,
       details: facts?.details,
+      hang: facts?.hang,
       sharedSentence: facts?.sharedSentence,
     }
     context.draft.put('alerts', key, { ...existing, raised: { ...existing.raised, sentence, facts: kept } })

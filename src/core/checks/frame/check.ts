@@ -104,7 +104,7 @@ export type CheckAlert<Context = ClusterContext> = Gravity & {
   readonly keepFiringMs: number
   /** Disables flap damping, so that every occurrence is reported. */
   readonly everyTime?: boolean
-  /** Replaces the usual flap damping. The cooldown then starts again whenever `isKnown` is false. */
+  /** Replaces the usual flap damping. The cooldown then starts again if `isKnown` is false towards its end. */
   readonly flapDamping?: FlapDamping
   /** Disables reminders. */
   readonly isReportedOnce?: boolean

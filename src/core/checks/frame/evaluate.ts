@@ -6,9 +6,13 @@ import { indexGuestsById } from '../../cluster/guest-state.ts'
 import { SECTION_TABLE } from '../../cluster/sections.ts'
 import { formatGuestName } from '../../format.ts'
 import type { PowerPlanImpact } from '../../queries/plan-impact.ts'
+import { elapsedMs, type Instant, MINUTE_MS } from '../../time.ts'
 import { plannedAbsenceReason } from '../nodes/planned-downtime.ts'
 import type { AnyCheck, CheckAlert, CheckContext, ClusterContext, Finding, OpenAlert, SourceKind } from './check.ts'
 import { asClusterContext, qualifySubject } from './context.ts'
+
+/** An alert with a cooldown of its own must be known to be over for this last part of it. */
+const LAST_PROOF_MS = 2 * MINUTE_MS
 
 /** The current status of one alert, as it is passed to the alerting code. */
 export type AlertObservation = {
@@ -20,6 +24,9 @@ export type AlertObservation = {
   readonly labels?: Labels
   readonly facts?: AlertFacts
 }
+
+/** A flapping alert whose problem has gone, as the observation that would renew it. */
+export type CoolingAlert = AlertObservation & { readonly overSince?: Instant }
 
 export type EvaluatedCheckAlert = {
   readonly check: AnyCheck
@@ -170,12 +177,11 @@ export type Observations = { readonly findings: readonly AlertObservation[]; rea
 /**
  * Converts check results to alert observations. The result contains each current problem, and each open alert whose
  * problem is confirmed to be gone. Alerts with stale data are omitted, so their state does not change.
- * `coolingDown` has the flapping alerts whose problem has gone, each as the observation that would renew it.
  */
 export function toAlertObservations(
   { context, alerts }: SourceCheckResults,
   previousIds: OccurrenceIds = {},
-  coolingDown: readonly AlertObservation[] = [],
+  coolingDown: readonly CoolingAlert[] = [],
 ): Observations {
   const findings: AlertObservation[] = []
   const occurrenceIds: Record<string, string> = {}
@@ -206,7 +212,8 @@ export function toAlertObservations(
       findings.push({ name, subject: qualifySubject(context.source, subject), holds: false, sentence })
     }
   }
-  findings.push(...coolingDown.filter((renewal) => isAllClearOutdated(renewal, alerts, context)))
+  const outdated = coolingDown.filter((cooling) => isAllClearOutdated(cooling, alerts, context))
+  findings.push(...outdated.map(({ overSince: _, ...renewal }) => renewal))
   return { findings, occurrenceIds }
 }
 
@@ -215,7 +222,7 @@ export function toAlertObservations(
  * expected one, or if nothing is known about it any more.
  */
 function isAllClearOutdated(
-  { name, subject: qualified }: AlertObservation,
+  { name, subject: qualified, overSince }: CoolingAlert,
   alerts: readonly EvaluatedCheckAlert[],
   context: CheckContext,
 ): boolean {
@@ -225,7 +232,11 @@ function isAllClearOutdated(
   const finding = evaluated.findings.find((each) => each.subject === subject)
   if (finding !== undefined) return finding.suppressedBy !== undefined
   const { check, alert } = evaluated
-  const needsProof = alert.flapDamping !== undefined || !isDataCurrent(check, context, subject)
+  const { cooldownMs } = alert.flapDamping ?? {}
+  const needsProof =
+    cooldownMs === undefined
+      ? !isDataCurrent(check, context, subject)
+      : overSince === undefined || elapsedMs(overSince, context.now) >= cooldownMs - LAST_PROOF_MS
   return needsProof && alert.isKnown?.(context, subject) !== true
 }
 

@@ -1,5 +1,5 @@
 import type { CheckAlertName } from '../../alert-catalog/names.ts'
-import { assessGuest, explainDelay, findExcuse, listTroubledGuests } from '../../assessment/assess.ts'
+import { assessGuest, explainDelay, listTroubledGuests } from '../../assessment/assess.ts'
 import type { ApplicationFailure } from '../../assessment/types.ts'
 import { indexGuestsById, isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
@@ -8,6 +8,7 @@ import type { ApplicationReport, ApplicationStatus } from '../../state/features/
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import { findGuestById, isGuestListFresh } from '../frame/subjects.ts'
 import { APPLICATION_METRICS, listApplicationRows } from './application-results.ts'
+import { guestAddressLost } from './guest-addresses.ts'
 
 type ReportedGuest = ApplicationReport & { readonly guest: GuestModel }
 
@@ -28,6 +29,8 @@ function listReports(
 const listDown = ({ applications }: ReportedGuest) => applications.filter(({ state }) => state === 'down')
 
 const toSubject = ({ guest }: ReportedGuest, { id }: ApplicationStatus) => `${guest.vmid}/${id}`
+
+const nameApplication = ({ name, host, title }: ApplicationStatus) => name ?? host ?? title
 
 const findDownAlert = (context: ClusterContext, subject: string) =>
   context.open('PveApplicationDown').find((alert) => alert.subject === subject)
@@ -76,6 +79,9 @@ function explainNoRestart(reported: ReportedGuest): string {
   const progress = guest.running ? ' It has not finished shutting down.' : ' It is not running again yet.'
   if (restart?.stage === 'failed') return ` ${restart.sentence}${isRebootOutstanding ? progress : ''}`
   if (!mayRestart) return ''
+  // The other guest has an alert of its own, which its owner may have muted.
+  if (restartHold?.code === 'several-fail')
+    return ' The guest is not being restarted. Another guest has failed too, which suggests a common cause.'
   if (restartHold !== undefined) return ` The guest is not being restarted. ${restartHold.sentence}`
   return lacksEssentialMark(reported)
     ? ' Another application still answers. For an automatic restart, mark the dead one as essential.'
@@ -133,7 +139,7 @@ function listHungBackupFindings(context: ClusterContext): Finding[] {
         guestTitle: formatSubjectTitle(reported, application),
         outageMs: Math.min(...hung.flatMap(({ hungBackup }) => hungBackup?.sinceMs ?? [])),
         firstStep: 'Bring the storage back, or stop the backup’s task.',
-        isInBackup: true,
+        applicationNames: [nameApplication(application)],
       },
     }))
   })
@@ -153,7 +159,7 @@ function listFindings(
       const { application, rings } = failure
       const { down } = application
       const subject = toSubject(reported, application)
-      const quiet = findExcuse(failure, 'quiets')
+      const quiet = failure.excuses.find(({ code }) => code === 'console')
       const relapsedMs = findLastingRelapseMs(subject, application, context)
       const remarks = [
         relapsedMs > 0 ? ' This time it has stayed down for more than an hour.' : '',
@@ -173,6 +179,7 @@ function listFindings(
           outageMs: down?.outageMs,
           orderFailedMs,
           relapsedMs,
+          applicationNames: [nameApplication(application)],
           details,
           firstStep: rings ? adviseWithoutRestart(reported, quiet !== undefined) : undefined,
         },
@@ -201,6 +208,13 @@ function describeRetirement(guest: GuestModel): string {
     : `${name} is stopped, so its applications are not checked.`
 }
 
+/** Returns a clause such as `Jellyfin (port 8096) in media (130) answers again`. */
+function describeAnswers(guest: GuestModel, applications: readonly ApplicationStatus[]): string {
+  const titles = formatShortList(applications.map(({ title }) => title))
+  const isNamed = (applications[0]?.name ?? applications[0]?.host) !== undefined
+  return `${isNamed ? titles : capitalize(titles)} in ${formatGuestName(guest)} ${applications.length === 1 ? 'answers' : 'answer'} again`
+}
+
 const isOpen = (context: ClusterContext, name: CheckAlertName, subject: string) =>
   context.open(name).some((alert) => alert.subject === subject)
 
@@ -219,26 +233,19 @@ const applicationDown: CheckAlert = {
   findProblems: (context) => [...listFindings(context, ({ rings }) => rings), ...listHungBackupFindings(context)],
   isKnown(context, subject) {
     const { guest, reported, application } = findSubject(subject, context)
-    const { state, downAfterMs } = application ?? {}
+    const { state, downAfterMs, isAnswering } = application ?? {}
     const isFailing = state === 'down' || (state === 'failing' && downAfterMs === undefined)
-    const { facts } = findDownAlert(context, subject) ?? {}
     // The cooldown of a flapping alert must not run out while a backup or a crash hides the application's state.
     const isExcused = state === 'unknown' && !['shut-down', 'tag', undefined].includes(reported?.excuse?.code)
-    const isInDoubt = isFailing || (isExcused && !facts?.isInBackup)
+    const isInDoubt = isFailing || (isExcused && !isAnswering)
     return isGuestListFresh(context) && (guest === undefined || (reported !== undefined && !isInDoubt))
   },
   describeResolution(subject, context) {
     const { guest, application } = findSubject(subject, context)
     if (guest === undefined) return `Guest ${subject.split('/')[0]} was removed.`
     if (application === undefined) return describeRetirement(guest)
-    // During a backup, the state stays unknown, and only an answer ends the finding.
-    const wasInBackup = findDownAlert(context, subject)?.facts?.isInBackup
-    const hasAnswered =
-      application.state === 'up' ||
-      (wasInBackup && application.state === 'unknown' && guest.running && !isSilenced(guest))
-    if (!hasAnswered) return describeAllowance(guest, [application]) ?? describeRetirement(guest)
-    const { title, name, host } = application
-    return `${(name ?? host) === undefined ? capitalize(title) : title} in ${formatGuestName(guest)} answers again.`
+    if (!application.isAnswering) return describeAllowance(guest, [application]) ?? describeRetirement(guest)
+    return `${describeAnswers(guest, [application])}.`
   },
 }
 
@@ -293,7 +300,12 @@ const applicationRestart: CheckAlert = {
       return {
         subject: guest.id,
         sentence: `${describeFailures(reported, failed)} ${details}`,
-        facts: { outageMs: restart.outageMs, applicationIds: announcedIds ?? failed.map(({ id }) => id), details },
+        facts: {
+          outageMs: restart.outageMs,
+          applicationIds: announcedIds ?? failed.map(({ id }) => id),
+          applicationNames: failed.map(nameApplication),
+          details,
+        },
         occurrenceId: String(restart.announcedMs),
       }
     }),
@@ -316,9 +328,11 @@ const applicationRestart: CheckAlert = {
       return wasRestarted ? `The restart of ${name} had not helped in time.` : `The restart of ${name} was called off.`
     const allowance = describeAllowance(guest, applications)
     if (allowance !== undefined && !wasRestarted) return allowance
-    const titles = applications.flatMap(({ state, title }) => (state === 'up' ? title : []))
-    if (titles.length === 0) return allowance ?? describeRetirement(guest)
-    return `${name} answers again on ${formatShortList(titles)}, ${wasRestarted ? 'after' : 'without'} a restart by the watchdog.`
+    const answering = applications.filter(
+      ({ state, isAnswering }) => isAnswering && state !== 'down' && state !== 'learning',
+    )
+    if (answering.length === 0) return allowance ?? describeRetirement(guest)
+    return `${describeAnswers(guest, answering)}, ${wasRestarted ? 'after' : 'without'} a restart by the watchdog.`
   },
 }
 
@@ -350,12 +364,10 @@ const applicationStalled: CheckAlert = {
     const { guest, applications } = reported
     if (isSilenced(guest) || !guest.running) return describeRetirement(guest)
     const { facts } = context.open('PveApplicationStalled').find((alert) => alert.subject === subject) ?? {}
-    const titles = applications
-      .filter(({ id, origin, isIgnored }) => facts?.applicationIds?.includes(id) && origin !== 'found' && !isIgnored)
-      .map(({ title }) => title)
-    return titles.length === 0
-      ? describeRetirement(guest)
-      : `${formatGuestName(guest)} answers again on ${formatShortList(titles)}.`
+    const answering = applications.filter(
+      ({ id, origin, isIgnored }) => facts?.applicationIds?.includes(id) && origin !== 'found' && !isIgnored,
+    )
+    return answering.length === 0 ? describeRetirement(guest) : `${describeAnswers(guest, answering)}.`
   },
 }
 
@@ -370,6 +382,7 @@ export const guestApplications: Check = {
     PveApplicationMissing: applicationMissing,
     PveApplicationRestart: applicationRestart,
     PveApplicationStalled: applicationStalled,
+    PveGuestAddressLost: guestAddressLost,
   },
   metrics: APPLICATION_METRICS,
   rows: listApplicationRows,

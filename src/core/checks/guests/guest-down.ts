@@ -12,6 +12,7 @@ import {
   isGuestListFresh,
   listGuestsIn,
 } from '../frame/subjects.ts'
+import { guestRebooting } from './guest-rebooting.ts'
 import { guestStuck } from './guest-stuck.ts'
 import { adviseOnFailedStart, explainStillDown, isAwaitingHaRepair, listGuestsLeftDown } from './losses.ts'
 
@@ -245,6 +246,7 @@ export const runningGuestsCheck: Check = {
     PveGuestStopped: guestStopped,
     PveGuestOffAfterReboot: guestOffAfterReboot,
     PveGuestStuck: guestStuck,
+    PveGuestRebooting: guestRebooting,
     PveGuestMaintenanceTagStale: staleMaintenanceTagAlert,
   },
   // pvestatd reports the state of the guests. If it is stuck, the node stays online but its row says `unknown`.

@@ -1,6 +1,7 @@
 import type { Hold } from '../../codes.ts'
 import { findSubnet, ROUTED } from '../../dependencies/subnets.ts'
-import type { GuestApplications, GuestNetwork } from '../../state/features/applications.ts'
+import type { ApplicationRecord, GuestApplications, GuestNetwork } from '../../state/features/applications.ts'
+import { DAY_MS } from '../../time.ts'
 
 // A guest can claim any address. This file chooses the one at which its applications may be probed.
 
@@ -8,6 +9,8 @@ import type { GuestApplications, GuestNetwork } from '../../state/features/appli
 const PRIVATE_IPV4 = /^(?:10|192\.168|172\.(?:1[6-9]|2\d|3[01])|192\.0\.2|198\.51\.100|203\.0\.113)\./
 /** Unique local addresses, without the prefixes of the clouds' metadata services. A zone would defeat every comparison. */
 const PRIVATE_IPV6 = /^(?!fd00:ec2:|fd20:ce:)f[cd][\da-f]{2}:[^%]*$/
+/** After this long, a guest is taken to have given up IPv4. */
+const LOST_ADDRESS_MS = 7 * DAY_MS
 
 export type AddressRules = {
   /** Reports whether an address is that of a node, a power device or the watchdog. */
@@ -29,14 +32,30 @@ export function chooseAddress(
   const refuse = (addressProblem: Hold | undefined) => ({ address: undefined, addressProblem })
   if (network === undefined) return refuse({ code: 'unread', sentence: 'Its address has not been read yet.' })
   const remembered = network.error === undefined || record.address === undefined ? [] : [record.address]
+  // An IPv4 address that comes back replaces the IPv6 address that stood in for it.
+  const preferred = record.lostAddress === undefined ? record.address : undefined
   const ranked = [...remembered, ...network.addresses].sort(
-    (a, b) => rankAddress(a, record.address, rules) - rankAddress(b, record.address, rules),
+    (a, b) => rankAddress(a, preferred, rules) - rankAddress(b, preferred, rules),
   )
   const address = ranked.find((each) => findAddressProblem(each, rules) === undefined)
   if (address !== undefined) return { address, addressProblem: undefined }
   if (ranked[0] !== undefined) return refuse(findAddressProblem(ranked[0], rules))
   return refuse({ code: 'no-address', sentence: explainMissingAddress(network) })
 }
+
+/** Remembers the IPv4 address of a guest whose applications have answered, if only IPv6 is left. */
+export function followLostAddress({ record, observations, now }: GuestApplications): ApplicationRecord['lostAddress'] {
+  const { lostAddress, address: before } = record
+  if (!isIpv6(observations.address)) return undefined
+  if (lostAddress !== undefined)
+    return Math.abs(now.wallMs - lostAddress.sinceMs) < LOST_ADDRESS_MS ? lostAddress : undefined
+  const hasOnlyIpv6 = observations.network?.addresses.every(isIpv6) === true
+  return before === undefined || isIpv6(before) || !hasOnlyIpv6
+    ? undefined
+    : { address: before, sinceMs: Math.round(now.wallMs) }
+}
+
+const isIpv6 = (address = '') => address.includes(':')
 
 function explainMissingAddress({ hasVirtualCard, error }: GuestNetwork): string {
   if (hasVirtualCard === false)
@@ -47,7 +66,7 @@ function explainMissingAddress({ hasVirtualCard, error }: GuestNetwork): string 
 function rankAddress(address: string, lastAnswered: string | undefined, rules: AddressRules): number {
   if (address === lastAnswered) return 0
   const isRouted = (findSubnet(rules, [address]) ?? ROUTED) === ROUTED
-  return (address.includes(':') ? 3 : 1) + Number(isRouted)
+  return (isIpv6(address) ? 3 : 1) + Number(isRouted)
 }
 
 export function findAddressProblem(address: string, rules: Omit<AddressRules, 'subnets'>): Hold | undefined {

@@ -13,7 +13,9 @@ import {
   type GuestApplications,
 } from '../../state/features/applications.ts'
 import { addMs, elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../time.ts'
+import { followLostAddress } from './addresses.ts'
 import { findAbsence, findAllowanceMs, mayBeOff } from './allowances.ts'
+import { MAX_GAP_MS } from './periods.ts'
 import { COMMON_APPLICATIONS } from './ports.ts'
 import { findLoopStart, followInstability, LOOP_WINDOW_MS, STABLE_AFTER_MS } from './restart-loops.ts'
 
@@ -90,11 +92,37 @@ export function recordReplies(
     const instability = mayBeStarting(guest, id)
       ? undefined
       : followInstability(before?.instability, { reply, since }, now)
-    const earlierMs = since === before?.since ? before.earlierMs : measureFailingMs(guest, id)
+    const earlierMs =
+      since === before?.since ? before.earlierMs : measureFailingMs(guest, id) + measureBriefPauseMs(before, now)
     if (reply.outcome === 'answered') health[id] = { reply, since, instability }
     else if (watchedIds.has(id)) health[id] = { reply, since, earlierMs, instability }
   }
   return { ...observations, health, excuse: undefined }
+}
+
+/** During a backup, an answer can end an outage, but a failure counts towards none. */
+export function recordAnswers(
+  { observations, now }: GuestApplications,
+  replies: ReadonlyMap<string, ApplicationReply>,
+): ApplicationObservations['health'] {
+  const answers = [...replies]
+    .filter(([, { outcome }]) => outcome === 'answered')
+    .map(([id, reply]) => {
+      const before = observations.health[id]
+      const isUnbroken = before?.reply.outcome === 'answered' && observations.backup?.failingSince[id] === undefined
+      return [id, { reply, since: (isUnbroken ? before.since : undefined) ?? now }]
+    })
+  return { ...observations.health, ...Object.fromEntries(answers) }
+}
+
+/** Returns the outages that have not ended by the answers during a backup. */
+export function listStillDown(guest: GuestApplications): DownApplication[] {
+  const { failingSince = {} } = guest.observations.backup ?? {}
+  return guest.record.down.filter((down) => failingSince[down.id] !== undefined || !isBack(guest, down))
+}
+
+function isBack(guest: GuestApplications, { id, isLooping }: DownApplication): boolean {
+  return (measureOutcomeMs(guest, id, 'answered') ?? 0) >= (isLooping ? STABLE_AFTER_MS : BACK_AFTER_MS)
 }
 
 /** After an excuse, an application has to fail, or to recover, for the usual time again. Its absence goes on. */
@@ -103,7 +131,7 @@ export function recordExcuse(observations: ApplicationObservations, excuse: Hold
   const entries = Object.entries(observations.health).map(([id, health]) => [
     id,
     health?.reply.outcome === 'failed' || health?.instability !== undefined
-      ? { reply: health.reply, earlierMs: sumFailuresMs(health, checkedAt) }
+      ? { reply: health.reply, earlierMs: sumFailuresMs(health, checkedAt), pausedAt: health.pausedAt ?? checkedAt }
       : health,
   ])
   return { ...observations, health: Object.fromEntries(entries), excuse, backup: undefined }
@@ -112,6 +140,12 @@ export function recordExcuse(observations: ApplicationObservations, excuse: Hold
 function sumFailuresMs({ reply, since, earlierMs = 0 }: ApplicationHealth, until: Instant | undefined): number {
   if (reply.outcome !== 'failed' || since === undefined || until === undefined) return earlierMs
   return earlierMs + Math.max(0, elapsedMs(since, until))
+}
+
+/** A short time without probes, as in a reboot, is part of the failure that it interrupts. */
+function measureBriefPauseMs(health: ApplicationHealth | undefined, now: Instant): number {
+  const pausedMs = health?.reply.outcome === 'failed' ? elapsedMs(health.pausedAt ?? now, now) : 0
+  return pausedMs > 0 && pausedMs < MAX_GAP_MS ? pausedMs : 0
 }
 
 /** Returns for how long the probes have failed since the last answer. A watchdog that has just started goes by the record. */
@@ -236,6 +270,7 @@ export function updateRecord(
     ...record,
     applications: [...record.applications, ...learned],
     address: hasAnswered ? observations.address : record.address,
+    lostAddress: hasAnswered ? followLostAddress(guest) : record.lostAddress,
     down,
     absences: absences.length === 0 ? undefined : absences,
   }
@@ -267,10 +302,7 @@ function followDown(guest: GuestApplications, id: string, outagesMs: ReadonlySet
   const down = findDown(guest, id)
   const loopStart = findLoopStart(observations.health[id], now)
   const isLooping = loopStart !== undefined || down?.isLooping
-  if (down !== undefined) {
-    const isBack = (measureOutcomeMs(guest, id, 'answered') ?? 0) >= (isLooping ? STABLE_AFTER_MS : BACK_AFTER_MS)
-    return isBack ? undefined : { ...down, isLooping }
-  }
+  if (down !== undefined) return isBack(guest, { ...down, isLooping }) ? undefined : { ...down, isLooping }
   const isAddressFresh =
     observations.network !== undefined && elapsedMs(observations.network.at, now) < FRESH_ADDRESS_MS
   if (!isProvenDown(guest, id) || !isAddressFresh) return undefined

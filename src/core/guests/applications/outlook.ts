@@ -51,13 +51,18 @@ export function predictFailure(
   if (restart === undefined) return describeAlert(isWorthRinging(report, application), isDelivered)
   const { needsOthers } = restart
   const hold = restart.hold ?? (isDelivered('PveApplicationRestart') ? undefined : UNANNOUNCED)
+  const ringsAfterRestart = isWorthRinging({ restart: { stage: 'failed' } }, application)
   if (hold === undefined && !needsOthers) {
-    const rings = isDelivered('PveApplicationDown')
+    if (!ringsAfterRestart && isDelivered('PveApplicationMissing')) {
+      const sentence = 'A failure restarts the guest, and gives a warning if that does not help.'
+      return { label: 'Restarts guest, then warns', sentence, rings: false }
+    }
+    const rings = ringsAfterRestart && isDelivered('PveApplicationDown')
     const sentence = `A failure restarts the guest${rings ? ', and rings if that does not help' : ''}.`
     return { label: rings ? 'Restarts guest, then rings' : 'Restarts guest', sentence, rings }
   }
   const wouldRestartFail = !needsOthers && (hold === UNANNOUNCED || hold?.code === 'daily-budget')
-  const alert = describeAlert(wouldRestartFail || isWorthRinging(report, application), isDelivered)
+  const alert = describeAlert(wouldRestartFail ? ringsAfterRestart : isWorthRinging(report, application), isDelivered)
   const [label, sentence] =
     hold === undefined
       ? ['restarts if all fail', 'The guest is restarted if all its applications are down.']

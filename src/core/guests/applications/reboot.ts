@@ -1,8 +1,8 @@
 import { REBOOT_WANTED_S } from '../../cluster/guest-stops.ts'
-import { isRebootTask } from '../../cluster/guest-tasks.ts'
-import type { GuestModel } from '../../cluster/model-types.ts'
+import { isRebootTask, wasCancelled } from '../../cluster/guest-tasks.ts'
+import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
-import { isRunning, isTaskForGuest } from '../../cluster/tasks.ts'
+import { isRunning, isTaskForGuest, isTaskSuccessful } from '../../cluster/tasks.ts'
 import type { Task } from '../../cluster/types.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import { DAY_S, MINUTE_S } from '../../time.ts'
@@ -21,20 +21,29 @@ export function getRebootTimeoutS({ type }: GuestModel): number {
   return type === 'lxc' ? DAY_S : LIMIT_S
 }
 
+function listOwnReboots({ guest, record: { rebootRequestedS = Infinity } }: WatchedGuest, model: ClusterModel): Task[] {
+  return model.tasks.filter(
+    (task) =>
+      isRebootTask(task) && isTaskForGuest(task, guest.vmid) && Math.abs(task.startS - rebootRequestedS) < MINUTE_S,
+  )
+}
+
+/** Returns the error of the requested reboot, if its task has failed and has left the guest running. */
+export function findRebootError(watched: WatchedGuest, surroundings: Surroundings): string | undefined {
+  const [task] = listOwnReboots(watched, surroundings.model)
+  if (task === undefined || isRunning(task) || isTaskSuccessful(task) || wasCancelled(task)) return undefined
+  return watched.guest.running && isRebootOutstanding(watched, surroundings) ? task.status : undefined
+}
+
 /**
  * Returns the watchdog's own reboot task if it has to be stopped. Besides killing a container in the end, the task locks
  * its guest, which the power failure plan could then not shut down.
  */
-export function findRebootToStop({ guest, record }: WatchedGuest, { model, state }: Surroundings): Task | undefined {
+export function findRebootToStop(watched: WatchedGuest, { model, state }: Surroundings): Task | undefined {
+  const { guest, record } = watched
   const { rebootRequestedS: requestedS } = record
   if (requestedS === undefined) return undefined
-  const task = model.tasks.find(
-    (each) =>
-      isRebootTask(each) &&
-      isRunning(each) &&
-      isTaskForGuest(each, guest.vmid) &&
-      Math.abs(each.startS - requestedS) < MINUTE_S,
-  )
+  const task = listOwnReboots(watched, model).find(isRunning)
   const waitedS = getNodeTimes(model, guest.node).nowS - requestedS
   const isOnBattery = activePowerOutage(state) !== undefined && waitedS >= MINUTE_S
   return isOnBattery || (guest.type === 'lxc' && waitedS >= LIMIT_S) ? task : undefined

@@ -27,6 +27,7 @@ export function buildApplicationReport(watched: WatchedGuest, lastingBlocker: Ho
     applications: applications.sort((a, b) => a.port - b.port),
     address,
     isAddressConfirmed: address === undefined || network?.addresses.includes(address) === true,
+    lostAddress: record.lostAddress?.address,
     notWatched: explainNotWatched(watched),
     excuse,
     downAfterMs: policy.downAfterMs,
@@ -53,7 +54,8 @@ function toStatus(
   state: ApplicationStatus['state'],
 ): ApplicationStatus {
   const { id } = application
-  const { excuse, health } = watched.observations
+  const { excuse, health, backup } = watched.observations
+  const isProbed = watched.guest.running === true && (excuse === undefined || backup !== undefined)
   const reply = state === 'ignored' ? undefined : health[id]?.reply
   const stall = watched.record.stalls?.find((each) => each.id === id)
   const detail = isOnlyLooping(watched, id) ? 'it answers only now and then, as in a restart loop' : reply?.detail
@@ -71,6 +73,7 @@ function toStatus(
     isDownAfterConfigured: application.origin === 'configured' || watched.policy.downAfterMs !== undefined,
     isProvenDown: isProvenDown(watched, id),
     failedForMs: measureFailingMs(watched, id),
+    isAnswering: isProbed && reply?.outcome === 'answered' && backup?.failingSince[id] === undefined,
     isStarting: mayBeStarting(watched, id),
     isStalled: stall?.isReported,
     hungBackup: stall?.isDown &&

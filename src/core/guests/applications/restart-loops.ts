@@ -1,4 +1,4 @@
-import type { ApplicationHealth, Instability } from '../../state/features/applications.ts'
+import { type ApplicationHealth, DOWN_AFTER_MS, type Instability } from '../../state/features/applications.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../../time.ts'
 
 // This file recognizes an application that keeps crashing, and answers for a while after each of its restarts.
@@ -39,6 +39,11 @@ export function findLoopStart(health: ApplicationHealth | undefined, now: Instan
   const relapses = probes.slice(firstAnswer).filter(({ hasFailed }) => hasFailed)
   // An application that is only slow keeps its port open.
   if (relapses.every(({ isTimeout }) => isTimeout)) return undefined
+  // A second failure that goes on has the usual six minutes, and may get its guest restarted.
+  const relapseCount = probes.filter(
+    ({ hasFailed }, index) => hasFailed && probes[index - 1]?.hasFailed === false,
+  ).length
+  if (relapseCount < 2 && elapsedMs(health.since ?? now, now) < DOWN_AFTER_MS) return undefined
   const isLoop = failures.length > probes.length / 2 && relapses.length >= MIN_FAILURES_AFTER_ANSWER
   return isLoop ? relapses[0]?.at : undefined
 }

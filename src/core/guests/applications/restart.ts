@@ -84,7 +84,10 @@ function followAnnouncement(
 ): RestartDecision {
   if (announcement?.isAcknowledged) return { action: 'cancel' }
   if (announcement?.sentMs === undefined) {
-    const sentence = 'The guest will not be restarted, because the warning that announces it has reached no channel.'
+    const reason = announcement?.isMuted
+      ? 'you had muted the warning that announces it'
+      : 'the warning that announces it has reached no channel'
+    const sentence = `The guest will not be restarted, because ${reason}.`
     return announcedForMs < DELIVERY_LIMIT_MS ? { action: 'nothing' } : { action: 'fail', sentence }
   }
   const noticeMs = Math.min(announcedForMs, Math.abs(now.wallMs - announcement.sentMs))

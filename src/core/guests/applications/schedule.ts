@@ -21,6 +21,7 @@ const MIN_SCAN_UPTIME_MS = 3 * MINUTE_MS
 const MAX_NETWORK_READS = 200
 const ROUTINE_READ_MS = 6 * HOUR_MS
 const RETRY_READ_MS = 10 * MINUTE_MS
+const LOST_ADDRESS_READ_MS = 2 * MINUTE_MS
 
 const getAgeMs = (at: Instant | undefined, now: Instant) => (at === undefined ? Number.MAX_VALUE : elapsedMs(at, now))
 
@@ -102,6 +103,7 @@ function getMaxNetworkAgeMs(guest: GuestApplications): number {
   // A backup needs the guest agent itself, to freeze the file systems.
   if (observations.backup !== undefined && observations.address !== undefined)
     return guest.record.stalls === undefined ? Infinity : RETRY_READ_MS
+  if (guest.record.lostAddress !== undefined) return LOST_ADDRESS_READ_MS
   const failuresMs = listWatched(guest).flatMap(({ id }) => measureOutcomeMs(guest, id, 'failed') ?? [])
   if (failuresMs.length === 0 && observations.address !== undefined) return Math.min(uptimeMs, ROUTINE_READ_MS)
   return Math.min(uptimeMs < RETRY_READ_MS ? FRESH_ADDRESS_MS / 2 : RETRY_READ_MS, ...failuresMs.map((ms) => ms - 1))

@@ -9,12 +9,12 @@ import { findExcuse, findExcusingBackup, isOnlyAsleep, isRetired, type Surroundi
 import { listConfirmed, listLearning, listWatched, recordExcuse } from './health.ts'
 import { listScanTargets } from './mute-ports.ts'
 import type { WatchedGuest } from './restart-evidence.ts'
-import { dropUnreportedStalls, recordBackupStorages } from './stalls.ts'
+import { dropUnreportedStalls, listBackupStorages, recordBackupStorages } from './stalls.ts'
 
 // This file decides which applications of a guest are probed. Sleep and backups excuse only the unconfirmed ones.
 
 const WOKEN = { code: 'frozen', sentence: 'The guest has just woken up.' }
-const NO_FAILURES = { down: [], absences: undefined, stalls: undefined }
+const NO_FAILURES = { down: [], absences: undefined, stalls: undefined, lostAddress: undefined }
 
 export type ProbeScope = 'all' | 'confirmed' | 'none'
 
@@ -31,7 +31,8 @@ export function chooseScope(watched: WatchedGuest, surroundings: Surroundings): 
   if (excuse === undefined) {
     // The failures during its sleep must not get a VM restarted as it wakes up.
     const current = observations.isAsleep ? recordExcuse(observations, WOKEN) : observations
-    return { scope: 'all', observations: { ...current, isAsleep: false, backup: undefined } }
+    const activeStorages = listBackupStorages(listNodeStorages(guest.node, surroundings.model))
+    return { scope: 'all', observations: { ...current, isAsleep: false, backup: undefined, activeStorages } }
   }
   const hasConfirmed = listConfirmed(watched).length > 0
   if (hasConfirmed && isOnlyAsleep(guest, surroundings))
@@ -41,7 +42,10 @@ export function chooseScope(watched: WatchedGuest, surroundings: Surroundings): 
   const excused = recordExcuse(observations, excuse)
   const upid = hasConfirmed ? findExcusingBackup(guest, surroundings)?.upid : undefined
   if (upid === undefined) return { scope: 'none', observations: excused, record: followFreeze(watched) }
-  const known = observations.backup?.upid === upid ? observations.backup : { upid, failingSince: {} }
+  const known =
+    observations.backup?.upid === upid
+      ? observations.backup
+      : { upid, failingSince: {}, activeStorages: observations.activeStorages }
   const backup = recordBackupStorages(known, listNodeStorages(guest.node, surroundings.model), watched.now)
   return { scope: 'confirmed', observations: { ...excused, backup } }
 }

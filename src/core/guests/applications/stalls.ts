@@ -11,7 +11,7 @@ import { elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../time.ts'
 import { findAllowanceMs } from './allowances.ts'
 import { findDown, listConfirmed } from './health.ts'
 
-// This file follows the confirmed applications during their guest's backup. Their replies are kept apart from their
+// This file follows the confirmed applications during their guest's backup. Their failures are kept apart from their
 // health, so that they count towards no outage, absence or restart.
 
 const STALLED_AFTER_MS = HOUR_MS
@@ -27,15 +27,17 @@ export function recordBackupReplies(backup: BackupObservations, replies: Replies
   return { ...backup, failingSince: Object.fromEntries(failures.map(([id]) => [id, backup.failingSince[id] ?? now])) }
 }
 
+export function listBackupStorages(storages: readonly StorageModel[]): string[] {
+  return storages.flatMap(({ storage, active, content }) => (active && content.includes('backup') ? storage : []))
+}
+
 /** Follows which of a node's storages for backups have gone away. One that was away all along is not the backup's. */
 export function recordBackupStorages(
   backup: BackupObservations,
   storages: readonly StorageModel[],
   now: Instant,
 ): BackupObservations {
-  const activeStorages = storages.flatMap(({ storage, active, content }) =>
-    active && content.includes('backup') ? storage : [],
-  )
+  const activeStorages = listBackupStorages(storages)
   const candidates = [
     ...(backup.lostStorages ?? []),
     ...(backup.activeStorages ?? []).map((name) => ({ name, since: now })),

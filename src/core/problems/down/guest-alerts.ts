@@ -1,7 +1,7 @@
 import { findReportedCondition, isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import { isAlert } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
-import { type AssessedGuest, assessGuest, findExcuse } from '../../assessment/assess.ts'
+import { type AssessedGuest, assessGuest, explainDelay, findExcuse, SUPERSEDED } from '../../assessment/assess.ts'
 import type { GuestAssessment } from '../../assessment/types.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
 import { awaitsGatedStart, findOutlook } from '../../checks/guests/losses.ts'
@@ -15,7 +15,10 @@ import { findAlertGuest, findCheckContext, listAlertGuests } from './site.ts'
 
 // An alert says that a guest does not work. This file adds what its assessment says, and whether anything will start it.
 
-type GuestStanding = Pick<ProblemAlert, 'guestState' | 'downMs' | 'isHeldUp' | 'isBooting' | 'quiet'>
+type GuestStanding = Pick<
+  ProblemAlert,
+  'guestState' | 'downMs' | 'isHeldUp' | 'isBooting' | 'quiet' | 'failureCount' | 'stoppedAgainMs'
+>
 
 /** With one of these holds, a guest only waits for its turn. */
 const QUEUE_HOLDS: readonly unknown[] = [undefined, 'task', 'starting', 'node-not-ready', 'unread']
@@ -28,16 +31,39 @@ export function findAlertStanding(site: Site, labels: Labels, startsMs: number):
   if (context === undefined) return {}
   const standings = listAlertGuests(site, labels).map((guest): GuestStanding => {
     const assessment = assessGuest(guest, context)
-    const { application } = labels
-    const subject = application === undefined ? assessment : findApplicationFailure(assessment, application)
-    const quiet = subject && findExcuse(subject, 'quiets')
-    return { quiet, ...findReturn(site, { ...assessment, guest }, context, { labels, startsMs }) }
+    return {
+      ...findExcuses(assessment, context, labels, startsMs),
+      ...findReturn(site, { ...assessment, guest }, context, { labels, startsMs }),
+    }
   })
   return standings.find(({ guestState }) => guestState !== 'returning') ?? standings[0] ?? {}
 }
 
-const findApplicationFailure = ({ applications }: GuestAssessment, id: string) =>
-  applications.find(({ application }) => application.id === id)
+/** Says what holds the ring of an alert back, and whether its guest has failed again. */
+function findExcuses(
+  assessment: GuestAssessment,
+  { evidence }: ClusterContext,
+  { alertname, application }: Labels,
+  startsMs: number,
+): GuestStanding {
+  const { condition, applications, failureCount, stoppedMs = 0 } = assessment
+  const reported = findReportedCondition(alertname)
+  if (reported === 'application-down') {
+    const failures = applications.filter((each) => each.application.id === (application ?? each.application.id))
+    // The alert ends a moment after its application's outage, or later if its guest has failed in that moment.
+    const isInHungBackup = assessment.report?.applications.some(({ hungBackup }) => hungBackup !== undefined)
+    if (failures.length === 0) return evidence.applications === undefined || isInHungBackup ? {} : { quiet: SUPERSEDED }
+    const quiets = failures.map((failure) => findExcuse(failure, 'quiets'))
+    const quiet = quiets.includes(undefined) ? undefined : quiets[0]
+    return { quiet, failureCount: failures.some(({ rings }) => rings) ? failureCount : undefined }
+  }
+  // A VM that a panic has halted is frozen, and is reported as hung too.
+  if (reported === 'hung' && !['hung', 'frozen', 'unknown'].includes(condition)) return { quiet: SUPERSEDED }
+  if (condition !== 'stopped') return { quiet: findExcuse(assessment, 'quiets'), failureCount }
+  const isAgain = isAlert(alertname, 'PveGuestDown', 'PveGuestLeftDown') && stoppedMs > startsMs
+  const isUnexcused = assessment.cause !== 'person' && explainDelay(assessment) === undefined
+  return { failureCount, stoppedAgainMs: isAgain && isUnexcused ? stoppedMs : undefined }
+}
 
 /** A start is no remedy for a hang or a dead application. The owner of a guest that a reboot has left off did not mean that. */
 function findReturn(

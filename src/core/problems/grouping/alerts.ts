@@ -78,6 +78,7 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
   const reword = (text: string) => (source === 'own' ? shortenAlertText(text, site) : text)
   const hold = adviseOnCurrentHold(incident, site)
   const record = source === 'own' && site !== undefined ? findFiringRecord(site.state, incident) : undefined
+  const { facts = {} } = record?.raised ?? {}
   const alert = rewordGuestAlert(site, {
     ...{ id, fingerprint, labels, severity, status, startsMs, endsMs, muted },
     name: source === 'own' ? (labels.alertname as BuiltInAlertName) : undefined,
@@ -86,7 +87,9 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
     advice: hold ?? adviseOnCurrentLockout(incident, site),
     acknowledgedBy: incident.acknowledged?.by,
     stake: source === 'own' ? findStake(labels, site, record) : undefined,
-    ...(record?.raised?.facts?.extent !== undefined && { hasExtent: true }),
+    applicationNames: facts.applicationNames,
+    isLastingRelapse: Boolean(facts.relapsedMs && !facts.orderFailedMs),
+    ...(facts.extent !== undefined && { hasExtent: true }),
     ...(source === 'own' && site !== undefined && isAboutAbsentServer(site, labels) && { maySleep: true }),
     ...(source === 'own' && site !== undefined && describeAlertGuest(site, labels)),
     ...(source === 'own' && site !== undefined && status === 'firing' && findAlertStanding(site, labels, startsMs)),
@@ -131,6 +134,9 @@ function findStake(
 
 function rewordGuestAlert(site: ProblemContext | undefined, alert: ProblemAlert): ProblemAlert {
   const { name, labels, guestState, isBooting, guestTitle = labels.guest } = alert
+  if (name === 'ProxmoxGuestHung' || name === 'PveGuestStuck') return withConsole(alert)
+  if (name === 'PveGuestDown' && alert.stoppedAgainMs !== undefined)
+    return quoteFailedStart({ ...alert, summary: `${guestTitle} is down again` }, site)
   if (name === 'PveGuestDown' && isBooting)
     return { ...alert, description: `${guestTitle} has been started, but has not shown a sign of life yet.` }
   if (guestState !== 'intended') return quoteFailedStart(alert, site)
@@ -141,6 +147,12 @@ function rewordGuestAlert(site: ProblemContext | undefined, alert: ProblemAlert)
     summary: `${guestTitle} was stopped on purpose, and will be left off`,
     description: `${withoutAdvice(alert.description, name)} If it should stay off, tag it no-alert.`,
   }
+}
+
+/** Says why the message about a VM that shows no sign of life makes no sound. */
+function withConsole(alert: ProblemAlert): ProblemAlert {
+  const { quiet, description } = alert
+  return quiet?.code === 'console' ? { ...alert, description: `${description} ${quiet.sentence}` } : alert
 }
 
 /** Removes the advice from an alert's description, for a problem in which the owner need not act. That for a kill prevents the next one. */

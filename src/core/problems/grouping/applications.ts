@@ -1,4 +1,5 @@
 import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
+import { toRecordKey } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import type { ProblemAlert } from '../types.ts'
 import type { PlainCause, ProblemContext } from './types.ts'
@@ -28,7 +29,19 @@ export function rewordRestart(alert: ProblemAlert, site: ProblemContext | undefi
     return { ...alert, summary: `${guestTitle} will be restarted in five minutes`, isAnnouncement: true }
   const description =
     stage === 'sent'
-      ? RESTARTING
+      ? describeRestart(site, labels, isOrdered)
       : `${stage === 'cancelled' ? 'The restart of the guest was cancelled' : 'No restart of the guest is planned now'}.`
   return { ...alert, summary, description }
+}
+
+/** The owner is needed already if a restart that they have not ordered has come too late to keep an application quiet. */
+function describeRestart(
+  { state }: ProblemContext,
+  { cluster, guest = '' }: Labels,
+  isOrdered: true | undefined,
+): string {
+  const { down = [] } = state.guestApplications[`${cluster}/${guest}`] ?? {}
+  const toKey = (id: string) => toRecordKey('PveApplicationDown', `${cluster}/${guest.split('/')[1]}/${id}`)
+  const isReported = down.some(({ id }) => state.alerts[toKey(id)]?.state === 'firing')
+  return isReported && !isOrdered ? 'The guest is being restarted.' : RESTARTING
 }

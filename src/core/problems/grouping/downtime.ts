@@ -1,11 +1,9 @@
+import { REPEATED_FAILURE_COUNT } from '../../assessment/outages.ts'
 import { DAY_MS, MINUTE_MS } from '../../time.ts'
 import type { Site } from '../types.ts'
 import type { Cause, Downtime } from './types.ts'
 
 // This file counts how often the same cause has taken something down.
-
-/** The owner is needed at this many failures in a day, even if each of them is repaired. */
-const REPEATED_FAILURE_COUNT = 3
 
 /** `downMs` is undefined if nothing is down. */
 export function followDowntime(

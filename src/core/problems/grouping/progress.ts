@@ -119,13 +119,15 @@ function followStoppedGuests(
   ongoing: readonly ProblemMember[],
   causes: readonly Cause[],
 ): readonly Cause[] {
-  if (!isAlert(known.labels?.alertname, 'PveGuestDown', 'PveGuestStuck') || isIntendedStop(known)) return []
+  if (!isAlert(known.labels?.alertname, 'PveGuestDown', 'PveGuestStuck')) return []
   const alerts = ongoing.flatMap(({ alert }) => (alert.name === 'PveGuestDown' ? alert : []))
   const alert =
     alerts.find(({ guestState }) => guestState === 'unexplained') ??
     alerts.find(({ guestState, isBooting }) => isBooting || guestState === 'intended')
-  if (alert === undefined) return []
+  if (alert === undefined || (isIntendedStop(known) && alert.guestState !== 'unexplained')) return []
   const cause = assignAlertToCause(site, alert, causes)?.cause ?? alertToCause(alert)
+  // A crash just after the start that ends an intended stop is a failure, and belongs in the list of past problems.
+  if (isIntendedStop(known)) return [cause]
   return [{ ...cause, id: known.id, kind: 'group' }]
 }
 
@@ -142,8 +144,12 @@ export function followProblem(
   const { down } = toSituation(next, members, site.down?.records ?? [], site.now.wallMs)
   const fates = listGuestFates(site, next.cause)
   const guests = [...fates.map(({ key }) => key), ...listPlanGuests(site, next.cause)]
+  const names = new Set(
+    [record.applicationNames, ...members.map(({ alert }) => alert.applicationNames)].flatMap((some) => some ?? []),
+  )
   return {
     ...next,
+    applicationNames: names.size === 0 ? undefined : [...names],
     guests: [...new Set([...record.guests, ...guests])],
     downtime: followDowntime(site, countQuickFailure(site, record, members), downMs),
     downEndsMs: followDownEnds(site, record, down, fates),

@@ -13,6 +13,8 @@ export type ProblemRecord = {
   readonly members: readonly { readonly id: number; readonly role: AlertRole; readonly left?: true }[]
   /** The guests that were on the failed hosts. */
   readonly guests: readonly string[]
+  /** The names of the applications that were down. Rows that were stored by 0.9.0 have them only in their texts. */
+  readonly applicationNames?: readonly string[]
   /** The number of times that planned work has turned into a failure during this problem. */
   readonly failures?: number
   /**

@@ -24,11 +24,13 @@ export type OpenFacts = {
   readonly isAvailabilityAtStake: boolean
   /** True if the owner may have caused the failure on purpose. */
   readonly mayBeIntended: boolean
+  /** True if something is down whose assessment keeps it from ringing for now. */
+  readonly isRingHeld: boolean
   /** True if a ring is held, because the owner is at the console of the guest. */
   readonly isOwnerAtConsole: boolean
   /** True if the message reminds the channel of an earlier post. */
   readonly isReminder: boolean
-  /** A rise of an alert's `Extent` does not count, because that is only posted. */
+  /** A rise of an alert's `Extent` does not count, because that is only posted. Nor does a relapse that has rung. */
   readonly hasCriticalAlertWorsened: boolean
   readonly wasLastPostRing: boolean
   /** True if the channel has just rung for the same failing disk, in another problem. */
@@ -74,8 +76,10 @@ type Draft = {
 
 /** Gathers the facts about a message as if it were a new post. */
 export function gatherOpenFacts(situation: ChannelSituation, { severity, isReminder, worsened }: Draft): OpenFacts {
-  const { cause, members, channel, channelRecord } = situation
+  const { cause, members, down, channel, channelRecord } = situation
   const { rings = [], postedMs = 0, severity: lastSeverity = 'info' } = channelRecord ?? {}
+  const hasRelapseRung = ({ isLastingRelapse, fingerprint }: ProblemAlert) =>
+    isLastingRelapse && down.some(({ alerts, woken }) => alerts.includes(fingerprint) && woken.includes(channel))
   return {
     form: 'post',
     severity,
@@ -84,10 +88,13 @@ export function gatherOpenFacts(situation: ChannelSituation, { severity, isRemin
     unrung: listRings(situation, { channel, rings }).map(({ ground }) => ground),
     isAvailabilityAtStake: isAvailabilityAtStake(situation),
     mayBeIntended: cause.mayBeIntended === true,
+    isRingHeld: members.some(({ alert }) => alert.quiet !== undefined),
     isOwnerAtConsole: members.some(({ alert }) => alert.quiet?.code === 'console'),
     // An alert that has outlasted another problem begins this one with a reminder.
     isReminder: isReminder && postedMs > 0,
-    hasCriticalAlertWorsened: worsened.some(({ stake, hasExtent }) => stake !== undefined && !hasExtent),
+    hasCriticalAlertWorsened: worsened.some(
+      (alert) => alert.stake !== undefined && !alert.hasExtent && !hasRelapseRung(alert),
+    ),
     wasLastPostRing: isCriticalOrWorse(lastSeverity),
     hasRungForDisk: situation.hasRungForDisk === true,
   }

@@ -7,7 +7,7 @@ import { SAME_OUTAGE_MS } from '../grouping/outages.ts'
 import type { RingReason } from '../grouping/record.ts'
 import type { Situation } from '../grouping/situation.ts'
 import { type Cause, isOutage, listParts, type ProblemMember } from '../grouping/types.ts'
-import { isSymptom, listNeeds, type Need } from './status.ts'
+import { isRepeatedWarning, isSymptom, listNeeds, type Need } from './status.ts'
 
 // This file decides which needs are reasons to wake the owner, and which of those an earlier ring has covered.
 
@@ -91,10 +91,15 @@ function toRingReasons(need: Need, situation: Situation, channel: string | undef
   switch (need.kind) {
     case 'overdue':
     case 'beyond-repair':
-      return isQuiet(need.record, members) ? [] : ofRecord(need.record)
+      if (isQuiet(need.record, members)) return []
+      return [
+        ...ofRecord(need.record),
+        ...(need.kind === 'overdue' ? listOutlastingReasons(need.record, situation, channel) : []),
+      ]
     case 'cause':
       return [ofProblem]
     case 'repeats':
+      if (need.member !== undefined) return [ofProblem]
       // A connection that is back, and took no host with it, leaves nothing to get up for.
       return cause.kind === 'network' && cause.hasEnded ? [] : [{ ...ofProblem, kind: 'repeats' }]
     case 'alert': {
@@ -109,14 +114,29 @@ function toRingReasons(need: Need, situation: Situation, channel: string | undef
   }
 }
 
+/** A ring covers the applications of other guests that fail soon after it, but only until those that it has named are back. */
+function listOutlastingReasons(
+  record: DownRecord,
+  { members, down }: Situation,
+  channel: string | undefined,
+): RingReason[] {
+  if (record.kind !== 'application' || channel === undefined || down.some(({ woken }) => woken.includes(channel)))
+    return []
+  const guest = members.find(({ alert }) => record.alerts.includes(alert.fingerprint))?.alert.labels.guest
+  const first = members.find(({ alert }) => alert.name === 'PveApplicationDown')?.alert
+  return first?.status === 'resolved' && first.labels.guest !== guest ? [{ kind: 'harm', incident: first.id }] : []
+}
+
 function isQuiet({ alerts }: DownRecord, members: readonly ProblemMember[]): boolean {
-  return members.some(({ alert }) => alert.quiet !== undefined && alerts.includes(alert.fingerprint))
+  const reports = members.filter(({ alert }) => alerts.includes(alert.fingerprint))
+  return reports.length > 0 && reports.every(({ alert }) => alert.quiet !== undefined)
 }
 
 /** A failure that has stopped a guest counts even if its alert is a warning. */
-function isWorthRinging({ alert: { severity, stake, guestState, downMs, quiet } }: ProblemMember): boolean {
+function isWorthRinging(member: ProblemMember): boolean {
+  const { severity, stake, guestState, downMs, quiet } = member.alert
   if (stake === 'protection' || guestState === 'intended' || quiet !== undefined) return false
-  return isCriticalOrWorse(severity) || guestState === 'lost' || downMs !== undefined
+  return isCriticalOrWorse(severity) || guestState === 'lost' || downMs !== undefined || isRepeatedWarning(member)
 }
 
 /** Reports whether something is down or about to be. Other problems can wait for the morning once they have been told. */

@@ -46,7 +46,7 @@ const OPEN_RULES = [
   // An edit makes no sound. It must not make a ring look harmless while there is still a ground for it.
   {
     name: 'edit-keeps-ring',
-    when: (facts) => facts.form === 'edit' && facts.wasLastPostRing && facts.hasGroundToRing,
+    when: (facts) => facts.form === 'edit' && facts.wasLastPostRing && (facts.hasGroundToRing || facts.isRingHeld),
     level: ring,
   },
   // A channel that cannot edit gets a short post about the alerts that have joined a problem that needs the owner.

@@ -1,4 +1,5 @@
 import { isCriticalOrWorse } from '../../alert-catalog/severity.ts'
+import { REPEATED_FAILURE_COUNT } from '../../assessment/outages.ts'
 import { isOverdue } from '../down/records.ts'
 import type { DownRecord } from '../down/types.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
@@ -13,7 +14,9 @@ import type { ProblemAlert, ProblemStatus } from '../types.ts'
 
 export type Need =
   | { readonly kind: 'overdue' | 'beyond-repair'; readonly record: DownRecord }
-  | { readonly kind: 'cause' | 'repeats' }
+  | { readonly kind: 'cause' }
+  /** `member` is set if the failures are those of its guest, which may have had different causes. */
+  | { readonly kind: 'repeats'; readonly count: number; readonly member?: ProblemMember }
   | { readonly kind: 'alert'; readonly member: ProblemMember }
 
 /** Lists everything for which a problem needs the owner. */
@@ -24,14 +27,23 @@ export function listNeeds({ cause, members, down, downtime, nowMs }: Situation):
     else if (isBeyondRepair(record)) needs.push({ kind: 'beyond-repair', record })
   }
   if (cause.action !== undefined || isUnattended(cause)) needs.push({ kind: 'cause' })
-  if (!cause.isPremature && isRepeated(downtime, cause.sinceMs)) needs.push({ kind: 'repeats' })
-  for (const member of members) if (needsOwner(member, cause, nowMs)) needs.push({ kind: 'alert', member })
+  const member = cause.hosts === undefined ? members.find(isRepeatedWarning) : undefined
+  if (!cause.isPremature && isRepeated(downtime, cause.sinceMs))
+    needs.push({ kind: 'repeats', count: downtime?.failuresMs.length ?? 0 })
+  else if (member !== undefined) needs.push({ kind: 'repeats', count: member.alert.failureCount ?? 0, member })
+  for (const each of members) if (needsOwner(each, cause, nowMs)) needs.push({ kind: 'alert', member: each })
   return needs
 }
 
 export function getStatus(situation: Situation): ProblemStatus {
   if (listNeeds(situation).length > 0) return 'needs-you'
   return isOver(situation.cause, situation.members) ? 'over' : 'handled'
+}
+
+/** Reports whether a warning, such as the announcement of a restart, is about its guest's third failure of a day. */
+export function isRepeatedWarning(member: ProblemMember): boolean {
+  const { severity, failureCount = 0 } = member.alert
+  return failureCount >= REPEATED_FAILURE_COUNT && !isCriticalOrWorse(severity) && isOngoing(member)
 }
 
 /** The alert about a guest waits until Proxmox has had its chance to start it. */

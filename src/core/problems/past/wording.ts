@@ -1,5 +1,6 @@
 import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import { capitalize, formatCount, formatList } from '../../format.ts'
+import { findApplicationNames } from '../../state/released-text.ts'
 import { formatNameList, formatRoundedDuration, listGuestTitles } from '../format.ts'
 import { countFailuresSince } from '../grouping/downtime.ts'
 import { isOutage, type OutageCause } from '../grouping/types.ts'
@@ -61,19 +62,12 @@ function describeDeadApplications(problem: PastProblem): string {
   const { guestTitles = [] } = problem.record?.ending ?? {}
   const toTitle = ({ guestTitle, labels }: ProblemAlert) => guestTitle ?? `guest ${labels.vmid ?? labels.guest}`
   const guests = guestTitles.length > 0 ? guestTitles : [...new Set(alerts.map(toTitle))]
-  const names = [...new Set(alerts.flatMap((alert) => findApplicationNames(alert, problem.cause.detail)))]
+  const names = problem.record?.applicationNames ?? [
+    ...new Set(alerts.flatMap((alert) => findApplicationNames(alert, problem.cause.detail))),
+  ]
   const subject = guests.length > 1 ? 'Applications' : capitalize(formatNameList(names) || 'an application')
   const verb = guests.length > 1 || names.length > 1 ? 'were' : 'was'
   return `${subject} in ${formatNameList(guests)} ${verb} down for ${formatRoundedDuration(getDownForMs(problem))}`
-}
-
-/** Only the texts of an alert and its problem keep the names that the applications had. */
-function findApplicationNames({ name, summary }: ProblemAlert, detail = ''): string[] {
-  const titles =
-    name === 'PveApplicationRestart'
-      ? [...detail.matchAll(/(?:fail|;) for (.+?): /g)].flatMap(([, list = '']) => list.split(/(?<=[\d)])(?:,| and) /))
-      : (/^(?:The application on )?(.+) in \S+ \(\d+\)/.exec(summary)?.slice(1) ?? [])
-  return titles.map((title) => title.replace(/ \(port .+\)$/, ''))
 }
 
 function getDownForMs({ record, startMs, endMs }: PastProblem): number {

@@ -16,14 +16,18 @@ import { buildClosingText } from '../wording/closing.ts'
 import { computeMessageDigest } from '../wording/message-text.ts'
 import {
   buildAddendum,
+  buildReturnText,
   listMainsBackKeys,
   listNamedKeys,
   listNewcomers,
+  listReturns,
   listSignificantChangeKeys,
+  toReturnKey,
 } from '../wording/news.ts'
 import type { ProblemText } from '../wording/types.ts'
 import { withoutBriefAbsences } from './absences.ts'
 import { withFollowUp } from './follow-ups.ts'
+import { NEWCOMER_WAIT_MS, withFurtherFailures } from './further-failures.ts'
 import type { NotificationContext, ProblemMessage, ProblemSendOptions } from './types.ts'
 
 // This file decides how to notify a channel about a problem: with a new message, with an edit, or not at all.
@@ -32,8 +36,8 @@ const SUPERSEDED_MESSAGE = 'There is a newer message about this problem.'
 const HANDED_OVER_TITLE = 'Another watchdog instance has taken this problem over'
 const MAX_RING_TOPICS = 3
 const PENDING_POST_WINDOW_MS = 30_000
-/** Newcomers are collected for this long, so that one post names them all within five minutes. */
-const NEWCOMER_WAIT_MS = 3 * MINUTE_MS
+/** Guests that come back together are reported together. */
+const RETURN_WAIT_MS = 2 * MINUTE_MS
 
 type Outgoing = Omit<ProblemMessage, 'mayWait' | 'isUnhurried'>
 
@@ -82,7 +86,13 @@ export function followQuietHours(
 function buildOpenMessage(context: NotificationContext): Outgoing | undefined {
   const { record, events, channelRecord, messageEditSupport } = context
   if (context.isHandedOver && events.every(({ kind }) => kind === 'resolved')) return undefined
-  const { text: draft, news, isPost, rings, rate } = withFollowUp(context, context.ringMode.decide(context))
+  const {
+    text: draft,
+    news,
+    isPost,
+    rings,
+    rate,
+  } = withFollowUp(context, withFurtherFailures(context, context.ringMode.decide(context)))
   const addendum = isPost ? undefined : findAddendum(context)
   const text = addendum === undefined ? rate(draft, isPost ? 'post' : 'edit') : rate(addendum, 'addendum')
   const ref = channelRecord?.refs.at(-1)
@@ -103,6 +113,8 @@ function buildOpenMessage(context: NotificationContext): Outgoing | undefined {
     return { text, sendOptions: { ...sending, how: 'post', ref: replacedRef, rings, covers, ringTopic } }
   }
   if (addendum !== undefined) return { text, sendOptions: { ...sending, how: 'post', isAddendum: true } }
+  const returns = buildReturnMessage(context)
+  if (returns !== undefined) return returns
   if (channelRecord === undefined || ref === undefined || messageEditSupport === false) return undefined
   const isDeescalated =
     acknowledgement.some((key) => !channelRecord.news.includes(key)) ||
@@ -131,6 +143,33 @@ function findAddendum(context: NotificationContext): ProblemText | undefined {
   const isDue = newcomers.some(({ alert }) => nowMs - alert.startsMs >= NEWCOMER_WAIT_MS)
   if (!isDue || getStatus(context) !== 'needs-you') return undefined
   return buildAddendum(context, newcomers)
+}
+
+/** It also needs one for a guest that is back, if the problem goes on for others. */
+function buildReturnMessage(context: NotificationContext): Outgoing | undefined {
+  const { channelRecord, messageEditSupport, ringMode, nowMs } = context
+  if (messageEditSupport === true || channelRecord?.named === undefined) return undefined
+  const returns = listReturns(context, channelRecord.named)
+  if (!returns.some(({ alert: { endsMs = nowMs } }) => nowMs - endsMs >= RETURN_WAIT_MS)) return undefined
+  const loudness = rateClosingMessage({
+    mayBeSilent: ringMode.mayBeSilent,
+    isRingOwed: false,
+    isAllBack: true,
+    hasRestOwnPosts: false,
+  })
+  const named = returns.map(toReturnKey)
+  return {
+    text: { ...buildReturnText(context, returns), ...loudness },
+    sendOptions: {
+      how: 'post',
+      news: [],
+      named,
+      severity: loudness.severity,
+      shown: named.join(),
+      isEnd: false,
+      isAddendum: true,
+    },
+  }
 }
 
 function buildFinalMessage(context: NotificationContext, ending: ResolutionSummary): Outgoing | undefined {

@@ -1,3 +1,4 @@
+import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import { PATIENCE_MS } from '../down/records.ts'
 import { formatNameList, formatRoundedDuration } from '../format.ts'
 import type { Situation } from '../grouping/situation.ts'
@@ -7,7 +8,7 @@ import type { Problem } from '../types.ts'
 
 /** Says what the owner should do. There is no action if the owner is not needed, or if an alert's description says it. */
 export function advise(situation: Situation): Pick<Problem, 'action' | 'advice'> {
-  const { cause, downtime } = situation
+  const { cause } = situation
   const needs = listNeeds(situation)
   const has = (kind: Need['kind']) => needs.some((need) => need.kind === kind)
   const unhandled = needs.flatMap((need) => (need.kind === 'alert' ? need.member : []))
@@ -20,8 +21,8 @@ export function advise(situation: Situation): Pick<Problem, 'action' | 'advice'>
   if (alert?.description) return { action: alert.description, advice: alert.advice }
   if (cause.action) return { action: cause.action, advice: cause.advice }
   if (has('overdue') && unhandled.length === 0) return { action: adviseOnDelay(cause) }
-  if (has('repeats')) return { action: adviseOnRepeats(cause, downtime?.failuresMs.length ?? 0) }
-  return {}
+  const repeats = needs.find((need) => need.kind === 'repeats')
+  return repeats === undefined ? {} : { action: adviseOnRepeats(cause, repeats) }
 }
 
 export function adviseOnDelay({ hosts, hasEnded, kind }: Cause): string {
@@ -33,11 +34,13 @@ export function adviseOnDelay({ hosts, hasEnded, kind }: Cause): string {
     : `${delay} Check the console, the power and the network of ${hosts.length === 1 ? hosts[0] : 'each host that is down'}.`
 }
 
-function adviseOnRepeats(cause: Cause, count: number): string {
+function adviseOnRepeats(cause: Cause, { count, member }: Extract<Need, { kind: 'repeats' }>): string {
   const { hosts = [], kind } = cause
   const origin = asOutage(cause)?.origin
   const history = `This is failure number ${count} within a day.`
   if (kind === 'power' || origin === 'blackout') return `${history} Check the power supply.`
+  if (isApplicationAlert(member?.alert.name))
+    return `${history} Check the application’s log.${member?.alert.isAnnouncement ? ' An acknowledgement cancels the restart.' : ''}`
   if (origin === 'network') return `${history} Check the switch and the router.`
   return hosts.length === 0
     ? `${history} Check the node’s journal to find the cause.`

@@ -88,8 +88,8 @@ function findTopic({ context, cause, problem, title, lead }: Outline): RingTopic
   if (cause.kind === 'group') return undefined
   if (lead !== undefined) return { sentence: title, incident: lead.id }
   const needs = listNeeds({ ...context, cause })
-  if (needs.some(({ kind }) => kind === 'repeats'))
-    return { sentence: `This was failure number ${context.downtime?.failuresMs.length} within a day` }
+  const repeats = needs.find((need) => need.kind === 'repeats')
+  if (repeats !== undefined) return { sentence: `This was failure number ${repeats.count} within a day` }
   if (needs.length === 0 || !(cause.hasEnded || cause.planned)) return undefined
   const [first] = cause.planned ? [] : problem.consequences
   return { sentence: first?.sentence ?? title, incident: first?.alert }

@@ -1,10 +1,10 @@
-import { reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
+import { findReportedCondition, isApplicationAlert, reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import type { AlertNames } from '../../alert-catalog/names.ts'
 import { highestSeverity } from '../../alert-catalog/severity.ts'
 import { MINUTE_MS, skipStep } from '../../time.ts'
 import { toGuestRecordKey } from '../down/guests.ts'
 import type { DownRecord } from '../down/types.ts'
-import { stripTitlePrefix } from '../format.ts'
+import { mergeGuestDescriptions, splitTitle, stripTitlePrefix } from '../format.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import {
   findFirstOfKind,
@@ -19,7 +19,7 @@ import type { Situation } from '../grouping/situation.ts'
 import { asOutage, isOutage, type ProblemMember } from '../grouping/types.ts'
 import { listCoveredKeys } from '../loudness/rings.ts'
 import type { ProblemAlert } from '../types.ts'
-import { formatBullets } from './bullets.ts'
+import { formatBullets, truncateLines } from './bullets.ts'
 import { buildProblemText, isCauseHidden } from './message-text.ts'
 import { describeSettling } from './problem.ts'
 import type { MessageContext, ProblemText } from './types.ts'
@@ -28,6 +28,8 @@ import type { MessageContext, ProblemText } from './types.ts'
 
 /** After a relapse, mains power must last this long before its return is posted. */
 const MAINS_BACK_DELAY_MS = 2 * MINUTE_MS
+/** A guest that stops again is reported as late as for its first stop. */
+const FURTHER_STOP_MS = 3 * MINUTE_MS
 
 /** Each of these alerts asks something else of the owner. */
 const TASK_ALERTS: AlertNames = [
@@ -111,6 +113,13 @@ export function listRelapseKeys({ cause, downtime }: Situation): readonly string
   return isOutage(cause) ? (downtime?.failuresMs.slice(1) ?? []).map((ms) => `down-${ms}`) : []
 }
 
+/** Returns a key for each stop that its alert has no event for, because it has been firing since an earlier one. */
+export function listFurtherStopKeys({ members }: Situation, beforeMs = Number.POSITIVE_INFINITY): readonly string[] {
+  return members.flatMap(({ alert: { id, stoppedAgainMs } }) =>
+    stoppedAgainMs !== undefined && stoppedAgainMs <= beforeMs - FURTHER_STOP_MS ? `stop-${id}-${stoppedAgainMs}` : [],
+  )
+}
+
 /** A host that has crashed beside the one that is down would otherwise be named only in the summary. */
 export function listCrashKeys({ cause, members }: Situation): readonly string[] {
   return asOutage(cause)?.origin === 'reboot' ? members.filter(({ role }) => role === 'why').map(toAlertKey) : []
@@ -167,6 +176,45 @@ export function listNewcomers({ members }: Situation, named: readonly string[]):
     if (name === 'PveGuestDown' && isGuestNamed) return false
     return member.role === 'why' || status === 'notice' || isOngoing(member)
   })
+}
+
+/** Lists the alerts about the applications of a guest that no post has named. */
+export function listFurtherGuests(situation: Situation, named: readonly string[]): readonly ProblemMember[] {
+  const namedGuests = situation.members.flatMap((each) =>
+    named.includes(toAlertKey(each)) ? each.alert.labels.guest : [],
+  )
+  return listNewcomers(situation, named).filter(
+    ({ alert }) => isApplicationAlert(alert.name) && !namedGuests.includes(alert.labels.guest),
+  )
+}
+
+export const toReturnKey = (member: Pick<ProblemMember, 'alert'>) => `end of ${toAlertKey(member)}`
+
+/** Lists the ended alerts of the guests that posts have called down, in a group that other guests keep open. */
+export function listReturns({ cause, members }: Situation, named: readonly string[]): readonly ProblemMember[] {
+  if (cause.kind !== 'group' || cause.hasEnded) return []
+  const downGuests = new Set(members.flatMap(({ alert }) => (alert.status === 'firing' ? alert.labels.guest : [])))
+  return members.filter((member) => {
+    const { name, labels } = member.alert
+    const isUntold = named.includes(toAlertKey(member)) && !named.includes(toReturnKey(member))
+    return isUntold && findReportedCondition(name) !== undefined && !downGuests.has(labels.guest)
+  })
+}
+
+/** Words a post that says only which guests of a problem are back. */
+export function buildReturnText({ members }: MessageContext, returns: readonly ProblemMember[]): ProblemText {
+  const [first = '', ...others] = mergeGuestDescriptions(returns.map(({ alert }) => alert))
+  const { title = first, lines } = splitTitle(first)
+  const open = members.filter(isOngoing).map(({ alert }) => ({ sentence: alert.summary, alert }))
+  return {
+    title,
+    lines: [...lines, ...truncateLines(others), ...(open.length === 0 ? [] : ['Still open:', ...formatBullets(open)])],
+    status: 'notice',
+    severity: 'info',
+    planned: false,
+    isReminder: false,
+    primaryIncidentId: returns[0]?.alert.id,
+  }
 }
 
 /** Words a post that names only the newcomers, under the title of their problem. */

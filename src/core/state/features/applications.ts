@@ -151,6 +151,8 @@ export type ApplicationRecord = {
   readonly chosenMs?: number
   /** The address at which a watched application last answered. */
   readonly address?: string
+  /** The IPv4 address that it had before `address`, if it has had only IPv6 addresses since. */
+  readonly lostAddress?: { readonly address: string; readonly sinceMs: number }
   /** The applications that have sent a 401, by ID, also if they are not watched yet. `counted` ones lock their owner out. */
   readonly logins?: Readonly<Record<string, 'asked' | 'counted'>>
   /** The protocols of the ports that have been tried with and without TLS, by ID. */
@@ -234,6 +236,8 @@ export type ApplicationHealth = {
   readonly since?: Instant
   /** For how long the earlier series of failures since its last answer have lasted. */
   readonly earlierMs?: number
+  /** The last probe before the current excuse. */
+  readonly pausedAt?: Instant
   readonly instability?: Instability
 }
 
@@ -258,6 +262,8 @@ export type ApplicationObservations = {
   /** Set while a sleeping VM is probed. */
   readonly isAsleep?: boolean
   readonly backup?: BackupObservations
+  /** The storages for backups that were active on its node when it was last probed outside a backup. */
+  readonly activeStorages?: readonly string[]
   /** The periods that have not lasted long enough to be recorded, by ID. */
   readonly pendingPeriods?: Readonly<Record<string, ApplicationPeriod>>
   /** The latest reason not to restart it. */
@@ -275,7 +281,11 @@ export type GuestApplications = {
 }
 
 /** When the announcement of a restart was delivered, and whether the owner has acknowledged it or its outage. */
-export type RestartAnnouncement = { readonly sentMs?: number; readonly isAcknowledged: boolean }
+export type RestartAnnouncement = {
+  readonly sentMs?: number
+  readonly isAcknowledged: boolean
+  readonly isMuted?: boolean
+}
 
 /** The facts from which a restart is decided. The holds of the site come from the state. */
 export type RestartEvidence = {
@@ -324,8 +334,10 @@ export type ApplicationStatus = Application & {
   readonly history?: readonly ApplicationPeriod[]
   /** Whether the current probes prove that it is down. */
   readonly isProvenDown: boolean
-  /** For how long its probes have failed since it last answered. The time in which it was not probed does not count. */
+  /** For how long its probes have failed since it last answered. A long time in which it was not probed does not count. */
   readonly failedForMs?: number
+  /** Whether it has answered its last probe. That is also known during a backup, in which its state is not. */
+  readonly isAnswering?: boolean
   /** Set if it has not answered since a recent boot of its guest. */
   readonly isStarting?: boolean
   /** Set if it has failed for too long during a backup, and has not answered since. */
@@ -345,6 +357,7 @@ export type ApplicationReport = {
   readonly applications: readonly ApplicationStatus[]
   readonly address?: string
   readonly isAddressConfirmed: boolean
+  readonly lostAddress?: string
   /** The reason why none of its applications is watched. */
   readonly notWatched?: Hold
   readonly excuse?: Hold

@@ -113,9 +113,13 @@ export function measurePausesS({ sinceS, pausedS, countedFromS = sinceS }: SignW
   return Math.max(0, countedFromS - sinceS) + Math.max(0, currentS)
 }
 
-/** The stored record of a VM. That of a container uses only `signs`. */
+/** When each of a guest's own failures of the last day began, oldest first. `isOpen` is set until the last one has ended. */
+export type GuestOutages = { readonly startsMs: readonly number[]; readonly isOpen?: true }
+
+/** The stored record of a VM. That of a container uses only `signs` and `outages`. */
 export type GuestRecord = {
   readonly signs?: LifeSigns
+  readonly outages?: GuestOutages
   readonly counts: Readonly<Record<ResetCause, number>>
   /**
    * The last time that the VM's watchdog fired, and the sources that reported it. `unlogged` is the number of detected
@@ -173,6 +177,8 @@ export type GuestObservations = {
   readonly lastAliveAt?: Instant
   /** The start of the period in which the VM has been `running` without showing any sign of life. */
   readonly inactiveSince?: Instant
+  /** The start of the period in which neither its QEMU process nor anything in the VM has responded. */
+  readonly unresponsiveSince?: Instant
   /** The number of unanswered guest agent pings since the VM last showed a sign of life. */
   readonly misses?: number
   /**
@@ -204,7 +210,11 @@ export const INITIAL_GUEST_MONITOR_STATE: GuestMonitorState = {
 export type GuestEvent = {
   readonly code: EventCode
   readonly sentence: string
-  readonly facts?: { readonly spared?: readonly string[]; readonly basis?: readonly string[] }
+  readonly facts?: {
+    readonly spared?: readonly string[]
+    readonly basis?: readonly string[]
+    readonly isRepeated?: true
+  }
   readonly reset?: RecordedReset
 }
 

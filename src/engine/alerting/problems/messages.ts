@@ -1,4 +1,4 @@
-import { reportsGuestDown } from '../../../core/alert-catalog/guest-conditions.ts'
+import { findReportedCondition } from '../../../core/alert-catalog/guest-conditions.ts'
 import { isAlert } from '../../../core/alert-catalog/names.ts'
 import { isCriticalOrWorse } from '../../../core/alert-catalog/severity.ts'
 import type { AlertEvent, AlertSeverity, Incident } from '../../../core/alert-catalog/types.ts'
@@ -83,6 +83,14 @@ export function loadSituation(
   return { ...toSituation(record, members, listDown(tx), tx.nowMs), silenced }
 }
 
+/** An incident that has ended during a mute keeps its mark, although the mute may have ended since. */
+export function isMuted({ muting, rows, nowMs }: AlertTransaction, incident: Incident): boolean {
+  if (incident.muted?.by !== 'silence') return false
+  return (
+    incident.status === 'firing' || !incident.told || muting.findMuteCause(rows, incident, nowMs)?.kind === 'silence'
+  )
+}
+
 /** A message that reaches a person through the internet must not say that the internet connection is down. */
 export function isDisprovedByDelivery({ setup }: AlertTransaction, incident: Incident, channel: string): boolean {
   const isUplinkDown = incident.source === 'own' && isAlert(incident.labels.alertname, 'WatchdogUplinkDown')
@@ -99,14 +107,15 @@ export function isOutdatedAnnouncement({ setup }: AlertTransaction, incident: In
   return refusals.length !== 1 || refusals[0]?.code !== 'rebooting'
 }
 
-/** A warning that rings for a lost guest also goes where critical alerts go, because that is where the phone is. */
+/** A warning that rings for a guest also goes where critical alerts go, because that is where the phone is. */
 export function listReceivers(
   { setup: { routing } }: AlertTransaction,
   incident: Incident,
   isRinging: boolean,
 ): readonly string[] {
   const receivers = selectReceivers(routing, incident)
-  if (!isRinging || receivers.length === 0 || !reportsGuestDown(incident.labels.alertname)) return receivers
+  if (!isRinging || receivers.length === 0 || findReportedCondition(incident.labels.alertname) === undefined)
+    return receivers
   const labels = { ...incident.labels, severity: 'critical' }
   return [...receivers, ...selectReceivers(routing, { labels, severity: 'critical' })]
 }
@@ -148,8 +157,7 @@ export function buildNextProblemMessage(
     events.some((event) => event.incident === incident.id) ||
     listReceivers(tx, incident, record.calls !== undefined).some(hasChannel)
   const members = allMembers.filter(
-    ({ incident }) =>
-      incident.muted?.by !== 'silence' && isRouted(incident) && !isDisprovedByDelivery(tx, incident, channel),
+    ({ incident }) => !isMuted(tx, incident) && isRouted(incident) && !isDisprovedByDelivery(tx, incident, channel),
   )
   const isUnmuted = ({ incident, kind, atMs }: AlertEvent) =>
     kind === 'reminder' &&

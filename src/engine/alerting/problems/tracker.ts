@@ -11,7 +11,7 @@ import { isOutage, listParts, type ProblemContext } from '../../../core/problems
 import { followQuietHours } from '../../../core/problems/posting/notify.ts'
 import { buildResolutionSummary } from '../../../core/problems/wording/resolution.ts'
 import { measureSinceMs } from '../../../core/queries/clock-step.ts'
-import { HOUR_MS } from '../../../core/time.ts'
+import { DAY_MS, HOUR_MS } from '../../../core/time.ts'
 import { queueEventForReceivers } from '../grouping/groups.ts'
 import { openCall, queueUpdate } from '../grouping/notifications.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
@@ -19,6 +19,7 @@ import { listDown } from './down-list.ts'
 import {
   buildNextProblemMessage,
   findMessageHold,
+  isMuted,
   type LoadedProblemMember,
   listReceivers,
   loadProblemMembers,
@@ -101,7 +102,7 @@ function updateProblem(tx: AlertTransaction, key: number): boolean {
   const leadMember = members.find(({ hasLeftProblem }) => !hasLeftProblem) ?? members[0]
   const called = new Set<ReceiverPolicy>()
   for (const [channel, storedChannel] of Object.entries(record.channels)) {
-    if (!getsProblems(tx, channel)) continue
+    if (!getsProblems(tx, channel) || awaitsEndOfMute(tx, record, members, channel)) continue
     const message = buildNextProblemMessage(tx, record, members, channel, [])
     const hold = message && findMessageHold(tx, record, channel, message)
     const channelRecord = followQuietHours(storedChannel, message, hold)
@@ -131,6 +132,21 @@ function updateProblem(tx: AlertTransaction, key: number): boolean {
     }
   }
   return true
+}
+
+/** A channel that cannot take its post back gets the all-clear once the mute has ended. */
+function awaitsEndOfMute(
+  tx: AlertTransaction,
+  { ending, channels }: ProblemRecord,
+  members: readonly LoadedProblemMember[],
+  channel: string,
+): boolean {
+  const { postedMs = 0, ended } = channels[channel] ?? {}
+  if (ending === undefined || postedMs === 0 || ended || tx.setup.getEditSupport(channel) !== false) return false
+  return (
+    Math.abs(tx.nowMs - ending.atMs) < DAY_MS &&
+    members.every(({ incident }) => isMuted(tx, incident) && !incident.muted?.ignored)
+  )
 }
 
 /** Finds a receiver of an incident whose chain begins with `channel`, and has a further step. */
@@ -206,7 +222,9 @@ function closeIfSettled(
     waitedMs < RELAPSE_WATCH_MS
   )
     return record
-  const ending = buildResolutionSummary(site, record, members)
+  // The summary of a group names each of its guests, and so must leave out those that are muted.
+  const audible = members.filter(({ incident }) => !isMuted(tx, incident))
+  const ending = buildResolutionSummary(site, record, cause.kind === 'group' && audible.length > 0 ? audible : members)
   return detachAlerts(tx, { ...record, ending, downtime: followDowntime(site, downtime, undefined) }, firing)
 }
 
@@ -242,7 +260,15 @@ function detachAlerts(
 }
 
 /** Leaves out details and countdowns, which change too often to justify a write. */
-function summarizeForStorage({ cause, goneMs, guests, downtime, downEndsMs, calls }: ProblemRecord): string {
+function summarizeForStorage({
+  cause,
+  goneMs,
+  guests,
+  applicationNames,
+  downtime,
+  downEndsMs,
+  calls,
+}: ProblemRecord): string {
   const { id, title, doing, planned, milestones } = cause
   const parts = listParts(cause).map(({ id, hosts }) => [id, hosts])
   return JSON.stringify([
@@ -254,6 +280,7 @@ function summarizeForStorage({ cause, goneMs, guests, downtime, downEndsMs, call
     parts,
     goneMs,
     guests.length,
+    applicationNames,
     downtime,
     downEndsMs,
     calls,

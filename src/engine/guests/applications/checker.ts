@@ -4,6 +4,8 @@ import { chooseAddress } from '../../../core/guests/applications/addresses.ts'
 import { isBeingWorkedOn, type Surroundings } from '../../../core/guests/applications/excuses.ts'
 import {
   getReplyWithoutAddress,
+  listStillDown,
+  recordAnswers,
   recordExcuse,
   recordReplies,
   updateRecord,
@@ -83,7 +85,10 @@ export class ApplicationChecker {
     const outagesMs = new Set(all.flatMap(({ record }) => record.down.map(({ outageMs }) => outageMs)))
     for (const guest of guests) {
       const watched = this.#tracker.get(guest)
-      if (watched.observations.backup !== undefined) continue
+      if (watched.observations.backup !== undefined) {
+        this.#tracker.update(guest, { down: listStillDown(watched) })
+        continue
+      }
       const record = updateRecord(watched, outagesMs, firstScanIds.has(guest.id))
       for (const { outageMs } of record.down) outagesMs.add(outageMs)
       this.#tracker.update(guest, record)
@@ -193,7 +198,10 @@ export class ApplicationChecker {
       this.#tracker.observe(guest, recordReplies(watched, replies))
       this.#tracker.update(guest, { run: updateRun(this.#tracker.get(guest)) })
     } else {
-      this.#tracker.observe(guest, { backup: recordBackupReplies(observations.backup, replies, now) })
+      this.#tracker.observe(guest, {
+        health: recordAnswers(watched, replies),
+        backup: recordBackupReplies(observations.backup, replies, now),
+      })
     }
     const stalls = followStalls(this.#tracker.get(guest), replies)
     if (stalls !== watched.record.stalls) this.#tracker.update(guest, { stalls })

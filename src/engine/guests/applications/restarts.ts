@@ -3,10 +3,15 @@ import type { Permissions } from '../../../core/audit/access/privileges.ts'
 import type { GuestModel } from '../../../core/cluster/model-types.ts'
 import { getNodeTimes } from '../../../core/cluster/node-times.ts'
 import type { Hold } from '../../../core/codes.ts'
-import { formatGuestName } from '../../../core/format.ts'
+import { formatGuestName, stripFinalPeriod } from '../../../core/format.ts'
 import type { Surroundings } from '../../../core/guests/applications/excuses.ts'
 import { listWatched } from '../../../core/guests/applications/health.ts'
-import { findRebootToStop, getRebootTimeoutS, isRebootOutstanding } from '../../../core/guests/applications/reboot.ts'
+import {
+  findRebootError,
+  findRebootToStop,
+  getRebootTimeoutS,
+  isRebootOutstanding,
+} from '../../../core/guests/applications/reboot.ts'
 import { decideRestart, type RestartDecision } from '../../../core/guests/applications/restart.ts'
 import {
   collectRestartEvidence,
@@ -245,6 +250,8 @@ export class ApplicationRestarts {
   async #followReboot(guest: GuestModel, surroundings: Surroundings): Promise<void> {
     const watched = this.#tracker.get(guest)
     if (watched.record.rebootRequestedS === undefined) return
+    const error = watched.record.restart?.stage === 'sent' ? findRebootError(watched, surroundings) : undefined
+    if (error !== undefined) this.#fail(guest, `The restart of the guest has failed with "${stripFinalPeriod(error)}".`)
     const task = findRebootToStop(watched, surroundings)
     if (task === undefined) {
       if (!isRebootOutstanding(watched, surroundings)) this.#tracker.update(guest, { rebootRequestedS: undefined })

@@ -64,7 +64,10 @@ export class ApplicationTracker implements ApplicationFacts {
     const prefix = this.#vms.keyOf('')
     return Object.entries(records)
       .filter(([key]) => key.startsWith(prefix))
-      .filter(([, { down, restart, stalls }]) => down.length > 0 || restart !== undefined || stalls !== undefined)
+      .filter(
+        ([, { down, restart, stalls, lostAddress }]) =>
+          down.length > 0 || (restart ?? stalls ?? lostAddress) !== undefined,
+      )
       .map(([key]) => key.slice(prefix.length))
   })
 

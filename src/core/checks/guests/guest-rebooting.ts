@@ -1,0 +1,50 @@
+import { assessGuest } from '../../assessment/assess.ts'
+import { isSilenced } from '../../cluster/guest-state.ts'
+import { findLastStart } from '../../cluster/guest-tasks.ts'
+import type { GuestModel } from '../../cluster/model-types.ts'
+import { getNodeTimes } from '../../cluster/node-times.ts'
+import { formatGuestName } from '../../format.ts'
+import { HOUR_S } from '../../time.ts'
+import type { CheckAlert, ClusterContext } from '../frame/check.ts'
+import { findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
+
+const MAX_BOOTS = 8
+
+const countBoots = ({ id }: GuestModel, { evidence }: ClusterContext) => evidence.countBoots?.(id) ?? 0
+
+function describeStarter(guest: GuestModel, { model }: ClusterContext): string {
+  const task = findLastStart(guest, model.tasks)
+  const isRecent = task !== undefined && getNodeTimes(model, guest.node).nowS - task.startS < HOUR_S
+  return isRecent ? `It was last started by ${task.user}.` : 'No task has started it, so it reboots from inside.'
+}
+
+export const guestRebooting: CheckAlert = {
+  severity: 'warning',
+  subjectKind: 'guest',
+  description: 'A guest has booted eight times within an hour.',
+  firstStep: 'Check its task history in Proxmox, and the log of its last boot.',
+  forMs: 0,
+  keepFiringMs: 0,
+  isReportedOnce: true,
+  summary: (subjectName) => `${subjectName} keeps rebooting`,
+  findProblems: (context) =>
+    context.model.guests
+      .filter((guest) => countBoots(guest, context) >= MAX_BOOTS && !isSilenced(guest))
+      .map((guest) => ({
+        subject: guest.id,
+        sentence: `${formatGuestName(guest)} has booted at least ${MAX_BOOTS} times within an hour. ${describeStarter(guest, context)}`,
+        suppressedBy: assessGuest(guest, context).failureCount ? 'Its failure has an alert of its own.' : undefined,
+      })),
+  // The count is lost when the watchdog restarts, but the uptime is not.
+  isKnown(context, subject) {
+    if (!isGuestListFresh(context)) return false
+    const guest = findGuestById(context.model, subject)
+    if (guest === undefined || isSilenced(guest)) return true
+    const { condition, stoppedMs = 0 } = assessGuest(guest, context)
+    const steadyS = condition === 'stopped' ? (context.now.wallMs - stoppedMs) / 1000 : guest.row.uptimeS
+    return countBoots(guest, context) <= 1 && steadyS >= HOUR_S / 2
+  },
+  describeResolution: guestResolutionMessage((name, guest) =>
+    isSilenced(guest) ? `Alerts for ${name} are now silenced by a tag.` : `${name} has stopped rebooting.`,
+  ),
+}
