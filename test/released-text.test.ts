@@ -4,6 +4,7 @@ import { disksReading } from '../src/core/checks/storage/disk-list.ts'
 import { listInstanceProblems } from '../src/core/pair/members.ts'
 import type { GuestMove, HostUpdate, SentAction, UpdateActionPayload } from '../src/core/state/features/updates.ts'
 import {
+  findApplicationNames,
   formatLeftToHaNote,
   formatSkippedTestNote,
   formatUpdateProgress,
@@ -100,4 +101,19 @@ test('a field outranks the text beside it, which counts only in a row from a rel
   const rows = [HOST, { ...HOST, notes }, { ...HOST, leftToHa: ['qemu/100'], testSkipped: true as const }]
   expect(rows.map((row) => isLeftToHa(row, WEB))).toEqual([false, true, true])
   expect(rows.map(wasTestSkipped)).toEqual([false, true, true])
+})
+
+test.each([
+  ['PveApplicationDown', 'Jellyfin (port 8096) in media (130) is down', '', ['Jellyfin']],
+  ['PveApplicationMissing', 'The application on port 81 in media (130) has stopped answering', '', ['port 81']],
+  ['PveApplicationRestart', '', 'The probes of 192.0.2.1 fail for Jellyfin (port 8096): no answer.', ['Jellyfin']],
+  [
+    'PveApplicationRestart',
+    '',
+    'Jellyfin (port 8096) in media (130) is down. The probes of 192.0.2.1 fail for port 8096: no answer.',
+    ['Jellyfin'],
+  ],
+  ['PveApplicationRestart', '', 'In media (130), port 81 and Plex (port 32400) do not answer.', ['port 81', 'Plex']],
+])('the names of applications are read from an old row of %s: %s%s', (name, summary, detail, names) => {
+  expect(findApplicationNames({ name, summary }, detail)).toEqual(names)
 })

@@ -149,7 +149,7 @@ test('a guest that is destroyed leaves no record', async () => {
   const site = await watched(true)
   expect(Object.keys(site.store.state().guestRecords)).toHaveLength(1)
   Object.assign(site.cluster, { guests: [] })
-  await site.pass(0.5)
+  await site.pass(4)
   expect(Object.keys(site.store.state().guestRecords)).toHaveLength(0)
 })
 

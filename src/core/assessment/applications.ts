@@ -1,4 +1,5 @@
 import type { GuestModel } from '../cluster/model-types.ts'
+import { getNodeTimes, toWallMs } from '../cluster/node-times.ts'
 import type { ApplicationReport, ApplicationStatus } from '../state/features/applications.ts'
 import { addMs, MINUTE_MS } from '../time.ts'
 import type { Standing } from './condition.ts'
@@ -38,7 +39,7 @@ export function listApplicationFailures(
     const guestExcuse = findGuestExcuse(guest, standing, facts)
     const excuses = [
       guestExcuse,
-      findRestartExcuse(report, application, facts),
+      findRestartExcuse(guest, report, application, facts),
       findProbeExcuse(guest, report, application, facts),
       ...(rings && report.restart === undefined ? listOwnersWork(guest, sinceMs, facts) : []),
       guestExcuse && SUPERSEDED,
@@ -69,10 +70,17 @@ function findGuestExcuse(
   return { code: 'guest', sentence: 'The guest itself does not work.' }
 }
 
+/** The time before the last boot of the guest's node does not count, because that boot may cure the application too. */
+function findPatienceEndMs({ node }: GuestModel, failedForMs: number, { model, now }: GuestFacts): number {
+  const bootedMs = toWallMs(model, node, getNodeTimes(model, node).bootedS ?? 0)
+  return Math.max(now.wallMs - failedForMs, bootedMs) + RESTART_PATIENCE_MS
+}
+
 function findRestartExcuse(
+  guest: GuestModel,
   { restart }: ApplicationReport,
   { down, failedForMs = 0 }: ApplicationStatus,
-  { now }: GuestFacts,
+  facts: GuestFacts,
 ): Excuse | undefined {
   if (restart === undefined || restart.stage === 'failed' || (down?.sinceMs ?? 0) >= restart.announcedMs)
     return undefined
@@ -80,7 +88,7 @@ function findRestartExcuse(
   // The owner knows of a restart that they have ordered or cancelled.
   if (restart.isOrdered || restart.stage === 'cancelled')
     return { code: 'repair', sentence: 'The guest is being restarted.', sinceMs }
-  const untilMs = now.wallMs + RESTART_PATIENCE_MS - failedForMs
+  const untilMs = findPatienceEndMs(guest, failedForMs, facts)
   return { code: 'repair', sentence: 'A restart has been announced.', sinceMs, untilMs }
 }
 
@@ -94,6 +102,6 @@ function findProbeExcuse(
   if (restart?.stage === 'failed' && failedForMs > 0) return undefined
   if (!isProvenDown)
     return { code: 'settling', sentence: excuse?.sentence ?? 'The application is being given time to recover.' }
-  const isRestartLate = restart !== undefined && failedForMs >= RESTART_PATIENCE_MS
+  const isRestartLate = restart !== undefined && facts.now.wallMs >= findPatienceEndMs(guest, failedForMs, facts)
   return isStarting && !isRestartLate ? { ...findStartExcuse(guest, facts), code: 'settling' } : undefined
 }

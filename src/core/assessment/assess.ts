@@ -68,7 +68,10 @@ function hasFailed(guest: GuestModel, assessment: GuestAssessment, { model, now 
   if (isWaived(assessment) || assessment.isLeftOff) return false
   switch (condition) {
     case 'working':
-      return applications.some(({ rings }) => rings)
+      // An answer ends a failure, unless it is part of a restart loop.
+      return applications.some(
+        ({ rings, application }) => rings && (!application.isAnswering || application.down?.isLooping),
+      )
     case 'hung':
     case 'frozen':
       return cause === 'failure'

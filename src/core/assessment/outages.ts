@@ -25,7 +25,7 @@ export function followOutages(
   nowMs: number,
 ): GuestOutages | undefined {
   if (before?.isOpen) {
-    const hasEnded = isLeftOff || (condition === 'working' && !isAnyFailing)
+    const hasEnded = isLeftOff || (condition === 'working' && failureCount === undefined && !isAnyFailing)
     return hasEnded ? { startsMs: before.startsMs } : before
   }
   if (failureCount === undefined) return before

@@ -88,8 +88,9 @@ export function findReportableHang(
   // The sign of life that has ended a wait may be newer than the last sample.
   const { hangEndedAt } = monitor.observations
   if (hangEndedAt !== undefined && elapsedMs(hangEndedAt, applications.now) < REPORT_AFTER_MS) return undefined
+  if (wait !== undefined) return monitor.record.signs?.owesApplication ? 'in-boot' : undefined
   const hasBooted = listWatched(applications).some(({ id }) => hasAnsweredInThisRun(applications, id))
-  return wait === undefined && (hasBooted || applications.uptimeMs >= QUIET_BOOT_MS) ? 'in-boot' : undefined
+  return hasBooted || applications.uptimeMs >= QUIET_BOOT_MS ? 'in-boot' : undefined
 }
 
 /** `key` has the form `CLUSTER/qemu/100`. */

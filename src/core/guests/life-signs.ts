@@ -45,7 +45,8 @@ export function findSignWait({ signs }: GuestRecord, run: GuestRun | undefined):
   if (signs === undefined || !isWorthAwaiting(signs.kinds)) return undefined
   const { failedS = 0 } = run ?? {}
   const sinceS = signs.resetS ?? (failedS > signs.atS ? failedS : undefined)
-  const { kinds, pausedS, countedFromS } = signs
+  const { pausedS, countedFromS, owesApplication } = signs
+  const kinds = owesApplication ? (['application'] as const) : signs.kinds
   return sinceS === undefined ? undefined : { sinceS, kinds, pausedS, countedFromS }
 }
 

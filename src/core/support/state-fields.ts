@@ -477,7 +477,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     counts: keep('watchdog', 'probable', 'recovery'),
     last: keep('at', 'seenBy', 'unlogged'),
     signs: {
-      ...keep('kinds', 'atS', 'resetCount', 'resetS', 'isOwnAddress', 'pausedS', 'countedFromS'),
+      ...keep('kinds', 'atS', 'resetCount', 'resetS', 'isOwnAddress', 'pausedS', 'countedFromS', 'owesApplication'),
       ...keys('address'),
     },
     outages: keep('startsMs', 'isOpen'),

@@ -111,7 +111,7 @@ export class LifeSignWatcher {
       const reply = await this.#ask(guest, { ...wait, kinds }, surroundings)
       if (reply !== 'life') return this.#store(guest, followPause(signs, wait, reply === 'silence', nowS))
       if (this.#owesApplication(guest, { ...wait, kinds }, surroundings))
-        return this.#store(guest, followPause({ ...signs, kinds: ['application'] }, wait, true, nowS))
+        return this.#store(guest, followPause({ ...signs, owesApplication: true }, wait, true, nowS))
       if (signs.resetS !== undefined) this.#reportReturn(guest, surroundings)
     }
     this.#settle(guest, { kinds, address: this.#recallAddress(guest) }, surroundings)

@@ -103,6 +103,7 @@ export class GuestMonitor {
     const guests = await this.#checker.runRound(surroundings)
     if (this.deps.signal.aborted || !this.isLeader) return this.applications.forgetAll()
     await this.restarts.step(guests, surroundings)
+    this.outages.followFailures(guests, surroundings)
     this.applications.saveRound(surroundings)
     this.applications.firstScan.endRound(surroundings)
   }

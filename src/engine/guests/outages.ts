@@ -1,6 +1,7 @@
 import { followOutages } from '../../core/assessment/outages.ts'
+import type { GuestModel } from '../../core/cluster/model-types.ts'
 import type { Surroundings } from '../../core/guests/applications/excuses.ts'
-import { findLatestFailureMs } from '../../core/guests/applications/health.ts'
+import { isAnyApplicationFailing } from '../../core/guests/applications/health.ts'
 import { type BootCount, followBoots } from '../../core/guests/boots.ts'
 import type { ApplicationTracker } from './applications/tracker.ts'
 import type { GuestTracker } from './tracker.ts'
@@ -21,19 +22,26 @@ export class OutageRecorder {
   }
 
   /** The caller saves the records. */
-  follow({ model, assess }: Surroundings): void {
+  follow(surroundings: Surroundings): void {
+    const { guests, at } = surroundings.model
     const boots = new Map<string, BootCount>()
-    for (const guest of model.guests) {
-      const watched = this.#applications.get(guest, model.at)
+    for (const guest of guests) {
       const known = this.#boots.get(guest.id)
-      const count = guest.running === undefined ? known : followBoots(known, watched.uptimeMs, model.at)
+      const count =
+        guest.running === undefined ? known : followBoots(known, this.#applications.get(guest, at).uptimeMs, at)
       if (count !== undefined) boots.set(guest.id, count)
+    }
+    this.#boots = boots
+    this.followFailures(guests, surroundings)
+  }
+
+  followFailures(guests: readonly GuestModel[], { model, assess }: Surroundings): void {
+    for (const guest of guests) {
       const before = this.#tracker.getState(guest.id).record.outages
-      const isAnyFailing = before?.isOpen === true && findLatestFailureMs(watched) !== undefined
+      const isAnyFailing = before?.isOpen === true && isAnyApplicationFailing(this.#applications.get(guest))
       const outages = followOutages(before, assess(guest), isAnyFailing, model.at.wallMs)
       if (outages !== before)
         this.#tracker.update(guest, (state) => ({ ...state, record: { ...state.record, outages } }))
     }
-    this.#boots = boots
   }
 }

@@ -321,3 +321,9 @@ export function findLatestFailureMs(guest: GuestApplications): number | undefine
   })
   return times.length === 0 ? undefined : Math.max(...times)
 }
+
+/** Reports whether an application that rings, and may not be off, has failed its last probe. */
+export function isAnyApplicationFailing(guest: GuestApplications): boolean {
+  const { health } = guest.observations
+  return listConfirmed(guest).some(({ id }) => health[id]?.reply.outcome === 'failed' && !mayBeOff(guest, id))
+}

@@ -93,6 +93,8 @@ export type LifeSigns = {
   readonly resetCount: number
   /** The time of the first reset since then. */
   readonly resetS?: number
+  /** Set if a guest that was reported as stuck has shown life, and only its applications have yet to answer. */
+  readonly owesApplication?: true
   /** Since when the wait has been paused, because none of the signs is being probed. */
   readonly pausedS?: number
   /** The start of the wait plus the length of its past pauses. A later failure makes it obsolete. */

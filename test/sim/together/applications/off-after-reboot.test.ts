@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
 import { addTask } from '../../../../src/lab/world/cluster/tasks.ts'
 import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
@@ -96,4 +97,15 @@ deepTest('a guest that HA manages (postgres), and one that has been migrated awa
   await night.wait(2)
   await night.reboot()
   expect(night.posts()).toEqual([])
+})
+
+test('the overview offers to start each guest that a reboot has left off, and does not fold their tiles away', async () => {
+  const night = await openNight(LONE)
+  await night.reboot(12)
+  const { problems, guests } = await createOverviewBuilder(night.daemon())()
+  expect(problems.flatMap(({ guestActions = [] }) => guestActions.map(({ guest }) => guest))).toEqual([
+    'qemu/101',
+    'qemu/103',
+  ])
+  expect(guests.filter(({ group }) => group === 'trouble').map(({ vmid }) => vmid)).toEqual([101, 103])
 })

@@ -74,17 +74,17 @@ test.each(sample(['refuse', 'timeout', 'drop', 502]))(
   },
 )
 
-deepTest('applications that fail together in two guests are one ring and one all-clear', async () => {
+deepTest('applications that fail together in two guests are one ring, and each guest’s return is told', async () => {
   const { wait, act, posts, levels } = await open({ guests: [CHECKED, OTHER_CHECKED] })
   for (const guest of ['minecraft', 'postgres']) act('application-die', { guest })
   await wait(9)
   expect(posts()).toEqual([expect.stringMatching(/CRITICAL Applications in .* and .* are down/)])
   act('application-revive')
   await wait(5)
-  expect(levels()).toEqual(['CRITICAL'])
+  expect(posts().slice(1)).toEqual([expect.stringMatching(/INFO.*minecraft \(103\) answers again\nStill open/)])
   act('application-revive', { guest: 'postgres' })
   await wait(5)
-  expect(levels()).toEqual(['CRITICAL', 'RESOLVED'])
+  expect(levels()).toEqual(['CRITICAL', 'INFO', 'RESOLVED'])
 })
 
 test('a later failure has a problem of its own', async () => {

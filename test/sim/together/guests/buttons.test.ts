@@ -98,7 +98,7 @@ deepTest('the last message about two hung VMs that their owner stops says that t
   for (const guest of ['postgres', 'minecraft']) act('guest-hang', { guest })
   await wait(7)
   for (const guest of ['postgres', 'minecraft']) act('guest-shutdown', { guest })
-  await wait(2)
+  await wait(6)
   expect(guestPosts().at(-1)).toContain('Each of postgres (101) and minecraft (103) was stopped, which ended its hang')
 })
 
@@ -107,7 +107,7 @@ deepTest('the last message about two hung VMs does not say that one is stopped i
   for (const name of ['postgres', 'minecraft']) act('guest-hang', { guest: name })
   await wait(7)
   act('guest-shutdown', { guest: 'postgres' })
-  await wait(1)
+  await wait(6)
   act('guest-start', { guest: 'postgres' })
   await wait(20)
   getGuestSystem(guest).frozen = undefined

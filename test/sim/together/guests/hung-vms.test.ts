@@ -25,7 +25,7 @@ async function openSiteWithVms(count: number) {
   return { site, wait, vms, posts, titles, hang }
 }
 
-test('twelve VMs that hang together ring once within six minutes, are named in one more post, and end with one', async () => {
+test('twelve VMs that hang together ring once within six minutes, and are named in one more post', async () => {
   const { site, wait, vms, posts, titles, hang } = await openSiteWithVms(12)
   const hungMs = site.time.nowMs
   for (const vm of vms) {
@@ -42,6 +42,8 @@ test('twelve VMs that hang together ring once within six minutes, are named in o
   expect(titles()).toEqual([
     expect.stringMatching(/CRITICAL.*hung/),
     expect.stringContaining('WARNING 12 VMs are hung'),
+    // The last of them comes back three minutes after the first.
+    expect.stringMatching(/INFO.*no longer considered hung/),
     expect.stringContaining('RESOLVED'),
   ])
   expect(posts()[0].atMs - hungMs).toBeLessThan(6 * MINUTE)
@@ -80,13 +82,16 @@ test('an agent that stays down after its VM has continued is reported', async ()
 })
 
 test('a VM that hangs after it was killed and started again gets no all-clear for the kill', async () => {
-  const { site, wait, vms, titles, posts, hang } = await openSiteWithVms(1)
+  const { site, wait, vms, titles, hang } = await openSiteWithVms(1)
   site.act({ kind: 'guest-oom', guest: vms[0].id })
   await wait(2)
   hang(vms[0])
-  await wait(10)
-  expect(titles()).toEqual([expect.stringMatching(/CRITICAL.*hung/), expect.stringContaining('WARNING')])
-  expect(posts()[1].text).toContain('Still open:')
+  await wait(20)
+  const isCalledWell = () =>
+    site.diary.some((line) => /SLACK post: .*RESOLVED vm900 \(900\) is running again/.test(line))
+  expect([titles(), isCalledWell()]).toEqual([[expect.stringMatching(/CRITICAL.*hung/)], false])
+  getGuestSystem(vms[0]).frozen = undefined
+  expect(await wait(5, isCalledWell)).toBe(true)
 })
 
 deepTest('the problem of a hung VM begins with the hang, and not with its alert', async () => {

@@ -133,14 +133,13 @@ deepTest(
 )
 
 deepTest('a stuck VM whose process dies remains one problem', async () => {
-  const { audience, act, wait, stick, posts } = await open({})
+  const { act, wait, stick, posts } = await open({})
   act(CRASH)
   await stick()
   await wait(50)
   act({ kind: 'guest-stop' })
   await wait(10)
-  expect(posts(/is down but should be running/)).toEqual([])
-  expect(audience.on('discord', 'edit').at(-1).text).toContain('wiki (102) is down but should be running')
+  expect(posts(/is down but should be running/)).toEqual([expect.stringContaining('WARNING wiki (102)')])
   act({ kind: 'guest-start' })
   await wait(5)
   expect(posts(/RESOLVED/)).toHaveLength(1)

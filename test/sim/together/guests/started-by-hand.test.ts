@@ -78,11 +78,12 @@ deepTest('a VM that keeps crashing in its boot rings once more, and never when i
     await wait(1)
     act('guest-stop', 'wiki')
     await wait(6)
-    expect(posts()).toEqual([expect.stringMatching(/CRITICAL.*is stopped/s)])
+    expect(posts(/CRITICAL/)).toEqual([expect.stringMatching(/is stopped/)])
   }
+  expect(posts().slice(1)).toEqual([expect.stringContaining('WARNING wiki (102) is down again')])
   act('guest-start', 'wiki')
   await wait(4)
-  expect(posts().slice(1)).toEqual([ALL_CLEAR])
+  expect(posts().slice(2)).toEqual([ALL_CLEAR])
   expect(await listHistory()).toHaveLength(1)
 })
 
@@ -114,7 +115,10 @@ deepTest('the problem of two guests lasts while the second still boots', async (
   await finishBoot('wiki')
   await wait(1)
   await finishBoot('webshop')
-  expect(posts().slice(count)).toEqual([expect.stringMatching(/RESOLVED webshop \(100\) and wiki \(102\)/)])
+  expect(posts().slice(count)).toEqual([
+    expect.stringMatching(/INFO wiki \(102\) is running again.*Still open:\n• webshop/s),
+    expect.stringMatching(/RESOLVED webshop \(100\) and wiki \(102\)/),
+  ])
 })
 
 deepTest('a VM that is started an hour after its crash and sticks in its boot stays one problem', async () => {

@@ -1141,4 +1141,13 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [8, 'blackout', '', 18],
     ],
   },
+  'the last message does not say that a frozen VM is stopped once its owner has started it again': {
+    broke: 'last word outdated',
+    site: { nodes: '1', watchdog: 'guest', outlets: 'none', subject: 'vm' },
+    episodes: [
+      [0, 'guest freezes', 'photos'],
+      [10.2, 'guest stopped', 'photos'],
+      [10.8, 'guest started', 'photos'],
+    ],
+  },
 }

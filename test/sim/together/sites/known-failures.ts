@@ -20,19 +20,6 @@ const TWO_HANGS_AFTER_CEPH: Story = {
 /** The faults that are still open. A story that no longer fails must be moved to `fixed-stories.ts`. */
 export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
-    title: 'the last message says that a frozen or hung VM is stopped, although its owner has started it again',
-    story: {
-      site: { nodes: '1', watchdog: 'guest', outlets: 'none', subject: 'vm' },
-      episodes: [
-        [0, 'guest freezes', 'photos'],
-        [10.2, 'guest stopped', 'photos'],
-        [10.8, 'guest started', 'photos'],
-      ],
-    },
-    matches: (finding) =>
-      is(finding, 'last word outdated') && /is now stopped|which ended its hang/.test(finding.sentence),
-  },
-  {
     title: 'a database that is lost in a power failure loses what to restore, and the messages that were waiting',
     story: {
       site: { version: '7.4', ha: 'yes', storage: 'nas', upses: 'one', timing: 'clock' },

@@ -19,20 +19,19 @@ test.each([
   },
   {
     fault: 'a closed console still holds a ring',
-    edits: edit(APPLICATIONS, ' && isRunning(task) && ', ' && '),
+    edits: [
+      ...edit('assessment/excuses.ts', ' && isRunning(task) && ', ' && '),
+      ...edit('assessment/excuses.ts', '  if (guest.task === undefined) return undefined\n', ''),
+    ],
     name: 'vm: console @0.5 app-broken',
     kind: 'held by a closed console',
   },
   {
     fault: 'an all-clear is sent while a probe fails',
     edits: [
-      ...edit(
-        APPLICATIONS,
-        'reported).filter((application) => select(',
-        'reported).filter((application) => !reported.excuse && select(',
-      ),
+      ...edit(APPLICATIONS, 'filter((failure) => select(', 'filter((failure) => !reported.excuse && select('),
       ...edit(APPLICATIONS, 'reported !== undefined && !isInDoubt', 'reported !== undefined'),
-      ...edit(APPLICATIONS, 'if (!hasAnswered) return', 'if (!guest.running) return'),
+      ...edit(APPLICATIONS, 'if (!application.isAnswering) return', 'if (!guest.running) return'),
     ],
     name: 'vm: app-dies @22.2 backup',
     kind: 'called well',

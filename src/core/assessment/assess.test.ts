@@ -1,0 +1,102 @@
+import { describe, expect, test } from 'vitest'
+import { buildClusterViews, buildGuestConfig, guest, NOW, NOW_S, task } from '../../../test/support/core/cluster/lab.ts'
+import { createClusterContext } from '../checks/frame/context.ts'
+import { buildClusterModel } from '../cluster/model.ts'
+import { DAY_MS, MINUTE_MS } from '../time.ts'
+import { assessGuest, findExcuse } from './assess.ts'
+import { countFailures, followOutages } from './outages.ts'
+
+const agoS = (minutes: number) => NOW_S - minutes * 60
+const agoMs = (minutes: number) => NOW.wallMs - minutes * MINUTE_MS
+const openConsole = (minutes: number) => task('vncproxy', 'pve1', '100', { startS: agoS(minutes) })
+const start = (minutes: number) =>
+  task('qmstart', 'pve1', '100', { startS: agoS(minutes), endS: agoS(minutes), status: 'OK' })
+const hungFor = (minutes: number, hang?: string) => ({ findHang: () => ({ outageMs: agoMs(minutes), hang }) })
+const awaitedFor = (minutes: number) => ({ findSignWait: () => ({ sinceS: agoS(minutes), kinds: ['agent'] }) })
+const stoppedBy = (stop: object) => ({
+  guestRuns: { 'qemu/100': { node: 'pve1', stoppedMs: agoMs(5), stop: { atS: agoS(5), ...stop } } },
+})
+
+function assess(row = {}, evidence = {}, tasks = []) {
+  const model = buildClusterModel(buildClusterViews({ guests: [guest(100, 'pve1', row)], tasks }), NOW)
+  const subject = { ...model.guests[0], ...buildGuestConfig({ onboot: true }), ...{ name: 'web', lock: row.lock } }
+  return assessGuest(subject, createClusterContext(model, { evidence }))
+}
+
+const STOPPED = { status: 'stopped' }
+
+test.each([
+  ['working', undefined, {}, {}],
+  ['booting', 'failure', {}, awaitedFor(13)],
+  ['stuck', 'failure', {}, awaitedFor(14)],
+  ['hung', 'failure', {}, hungFor(5)],
+  ['frozen', 'failure', { status: 'guest-panicked' }, hungFor(5)],
+  ['frozen', 'person', { status: 'suspended' }, {}],
+  ['stopped', 'failure', STOPPED, stoppedBy({ cause: 'oom' })],
+  ['stopped', 'person', STOPPED, stoppedBy({ cause: 'person', user: 'anna@pve' })],
+  ['stopped', 'unexplained', STOPPED, stoppedBy({ cause: 'person', user: 'root@pam', isDoubtful: true })],
+  ['stopped', 'plan', STOPPED, stoppedBy({ cause: 'update' })],
+  ['stopped', 'unexplained', { status: 'prelaunch', lock: 'backup' }, stoppedBy({ cause: 'unknown' })],
+  ['node-down', undefined, {}, { isNodeDead: () => true }],
+  ['unknown', undefined, { status: 'unknown' }, {}],
+])('a guest is %s, with the cause %s, if its row has %j', (condition, cause, row, evidence) => {
+  const assessment = assess(row, evidence)
+  expect([assessment.condition, assessment.cause]).toEqual([condition, cause])
+})
+
+describe('a ring', () => {
+  test.each([
+    ['waits for a console that was opened shortly before a hang', 'console', hungFor(10), [openConsole(65)]],
+    ['does not wait for a forgotten console', undefined, hungFor(10), [openConsole(75)]],
+    ['does not wait for a console that was opened after the hang', undefined, hungFor(10), [openConsole(5)]],
+    ['waits for a console for only half an hour', undefined, hungFor(31), [openConsole(35)]],
+    ['waits for a console that was opened in a boot', 'console', awaitedFor(29), [openConsole(25), start(29)]],
+    ['does not wait for one that was opened late in a boot', undefined, awaitedFor(29), [openConsole(10), start(29)]],
+    ['waits for the 15 minutes of a start', 'start', hungFor(10, 'in-boot'), [start(14)]],
+    ['does not wait longer than that', undefined, hungFor(10, 'in-boot'), [start(16)]],
+    ['waits for a reset that is about to come', 'reset', hungFor(14, 'awaits-reset'), []],
+    ['does not wait for a late reset', undefined, hungFor(16, 'awaits-reset'), []],
+  ])('%s', (_, code, evidence, tasks) => {
+    expect(findExcuse(assess({}, evidence, tasks), 'quiets')?.code).toBe(code)
+  })
+
+  test('does not wait for the reset that follows a third failure', () => {
+    const findOutages = () => ({ startsMs: [agoMs(300), agoMs(200)] })
+    const assessment = assess({}, { ...hungFor(5, 'awaits-reset'), findOutages })
+    expect([assessment.failureCount, assessment.excuses]).toEqual([3, []])
+  })
+})
+
+test('a backup job excuses only the stopped guest that it has locked, and a console none', () => {
+  const findDelay = (row, running) => findExcuse(assess({ ...STOPPED, ...row }, {}, [running]), 'delays')?.code
+  const job = task('vzdump', 'pve1', '')
+  expect([findDelay({ lock: 'backup' }, job), findDelay({}, job), findDelay({}, openConsole(1))]).toEqual([
+    'task',
+    undefined,
+    undefined,
+  ])
+})
+
+test('a boot does not move the time since which a guest has not worked', () => {
+  const findOutages = () => ({ startsMs: [agoMs(40)], isOpen: true })
+  expect(assess({}, { ...awaitedFor(1), findOutages }).sinceMs).toBe(agoMs(40))
+})
+
+describe('the failures of a day', () => {
+  const follow = (before, assessment, isAnyFailing = false) =>
+    followOutages(before, assessment, isAnyFailing, NOW.wallMs)
+  const OPEN = { startsMs: [agoMs(5)], isOpen: true }
+
+  test('have one entry for each outage, which ends when the applications answer too', () => {
+    expect(follow(undefined, assess())).toBeUndefined()
+    expect(follow(undefined, assess({}, hungFor(5)))).toEqual(OPEN)
+    expect(follow(OPEN, assess({}, awaitedFor(1)))).toBe(OPEN)
+    expect(follow(OPEN, assess(), true)).toBe(OPEN)
+    expect(follow(OPEN, assess())).toEqual({ startsMs: OPEN.startsMs })
+  })
+
+  test('leave out what a person has stopped, and what is older', () => {
+    expect(follow(undefined, assess(STOPPED, stoppedBy({ cause: 'person', user: 'anna@pve' })))).toBeUndefined()
+    expect(countFailures({ startsMs: [NOW.wallMs - DAY_MS - 1, agoMs(60)] }, NOW.wallMs)).toBe(2)
+  })
+})
