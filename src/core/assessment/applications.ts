@@ -16,6 +16,7 @@ const AFTER_SIGN_MS = 2.5 * MINUTE_MS
 /** An alert that is still firing does not ring while its guest has a later failure, or is coming back from one. */
 export const SUPERSEDED: Excuse = { code: 'superseded', sentence: 'Something else has happened to the guest since.' }
 const ANSWERING: Excuse = { code: 'answer', sentence: 'It has answered the last probe.' }
+const ONLY_WARNS: Excuse = { code: 'choice', sentence: 'You have chosen “Only warn” for it.' }
 
 /** An application without a choice may have been removed, so it rings only if restarts have not helped. */
 export function isWorthRinging(
@@ -44,6 +45,7 @@ export function listApplicationFailures(
       ...(rings && report.restart === undefined ? listOwnersWork(guest, sinceMs, facts) : []),
       guestExcuse && SUPERSEDED,
       application.isAnswering ? ANSWERING : undefined,
+      application.isRingDeclined ? ONLY_WARNS : undefined,
     ]
     return { application, sinceMs, rings, excuses: keepCurrent(excuses, facts) }
   })

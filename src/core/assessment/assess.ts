@@ -62,16 +62,18 @@ function findSinceMs(
   return currentMs.length === 0 ? undefined : Math.min(...currentMs, ...storedMs)
 }
 
-/** Reports whether a guest has a failure of its own. The failures of its node are counted with that node. */
+const isAtConsole = ({ excuses }: Excused) => excuses.some(({ code }) => code === 'console')
+
+/** Reports whether a guest has a failure of its own. Neither those of its node nor the owner's work at its console count. */
 function hasFailed(guest: GuestModel, assessment: GuestAssessment, { model, now }: GuestFacts): boolean {
   const { condition, cause, stop, failedMs = now.wallMs, applications } = assessment
-  if (isWaived(assessment) || assessment.isLeftOff) return false
+  if (isWaived(assessment) || assessment.isLeftOff || isAtConsole(assessment)) return false
   switch (condition) {
     case 'working':
       // An answer ends a failure, unless it is part of a restart loop.
-      return applications.some(
-        ({ rings, application }) => rings && (!application.isAnswering || application.down?.isLooping),
-      )
+      return applications
+        .filter((failure) => failure.rings && !isAtConsole(failure))
+        .some(({ application }) => !application.isAnswering || application.down?.isLooping)
     case 'hung':
     case 'frozen':
       return cause === 'failure'

@@ -10,6 +10,8 @@ import type { BootWait, GuestAssessment, GuestCause, GuestFacts } from './types.
 
 // This file finds out what a guest itself is doing, and why.
 
+/** A guest that its owner has started gets this long to work. */
+export const START_MS = 15 * MINUTE_MS
 /** The alert about a stuck guest waits one more minute, and so fires just before its problem rings. */
 const STUCK_AFTER_MS = 13.5 * MINUTE_MS
 /** A guest that is first seen running long after its failure still gets this long to boot. */
@@ -34,11 +36,16 @@ export function findStanding(guest: GuestModel, facts: GuestFacts): Standing {
   // The record has yet to see this start, and to say whether a sign of life is owed.
   if (stoppedMs !== undefined) return { condition: 'booting', stoppedMs, ...stopped }
   const hang = evidence.findHang?.(guest.id)
-  // The alert about a hang outlasts a stop and a start, until the VM shows life.
   if (hang !== undefined && (hang.outageMs ?? Infinity) > startedMs - MINUTE_MS)
     return { condition: 'hung', cause: 'failure', failedMs: hang.outageMs, wait }
+  if (hang !== undefined && wait === undefined) return followRestartedHang(startedMs, facts)
   if (wait === undefined) return { condition: 'working' }
   return { condition: isStuck(wait, facts) ? 'stuck' : 'booting', cause: 'failure', failedMs: wait.sinceMs, wait }
+}
+
+/** The alert about a hang outlasts a stop and a start until the VM shows life, so the start may not have helped. */
+function followRestartedHang(startedMs: number, { now }: GuestFacts): Standing {
+  return { condition: now.wallMs - startedMs < START_MS ? 'booting' : 'hung', cause: 'failure', failedMs: startedMs }
 }
 
 function isStopped(guest: GuestModel, facts: GuestFacts): boolean {

@@ -7,7 +7,7 @@ import { getNodeTimes, toWallMs } from '../cluster/node-times.ts'
 import { CONSOLE_TASKS, findGuestTask, isRunning, isTaskForGuest } from '../cluster/tasks.ts'
 import type { Task } from '../cluster/types.ts'
 import { HOUR_MS, MINUTE_MS } from '../time.ts'
-import { isFaultState, isStranded, type Standing } from './condition.ts'
+import { isFaultState, isStranded, START_MS, type Standing } from './condition.ts'
 import type { Excuse, GuestFacts } from './types.ts'
 
 // This file lists what excuses a guest that does not work.
@@ -15,7 +15,6 @@ import type { Excuse, GuestFacts } from './types.ts'
 /** A console that was opened earlier than this before a failure has probably been forgotten. */
 const RECENT_CONSOLE_MS = HOUR_MS
 const CONSOLE_MS = 30 * MINUTE_MS
-const START_MS = 15 * MINUTE_MS
 /** A failure that is first seen this soon after a start has begun with it. */
 const FIRST_PROBE_MS = 3 * MINUTE_MS
 const RESET_MS = 15 * MINUTE_MS

@@ -46,6 +46,7 @@ export const EXCUSE_EFFECTS = {
   reset: 'quiets',
   superseded: 'quiets',
   answer: 'quiets',
+  choice: 'quiets',
 } as const
 
 /** The times are missing if they are not known, as for the end of a task. */

@@ -5,6 +5,7 @@ import { toRecordKey } from '../alert-catalog/names.ts'
 import { findExplainingTask } from '../assessment/assess.ts'
 import type { GuestAssessment } from '../assessment/types.ts'
 import { isLockInUse } from '../cluster/guest-locks.ts'
+import { shouldRun } from '../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { describeInactiveStorage } from '../cluster/storage-problems.ts'
 import type { Hold } from '../codes.ts'
@@ -14,7 +15,7 @@ import type { GuestMonitorState, GuestRecoveryPolicy } from '../state/features/g
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
 import { hasMissedPings, isHalted, isUnresponsive, stalledMs } from './activity.ts'
-import { hasAnsweredInThisRun, listWatched } from './applications/health.ts'
+import { hasAnsweredInThisRun, listConfirmed, listWatched } from './applications/health.ts'
 import { listApplicationSigns } from './life-signs.ts'
 import { findClusterResetBlocker, isExcludedFromRecovery } from './recover.ts'
 
@@ -76,6 +77,7 @@ function hasHungLongEnough(monitor: GuestMonitorState): boolean {
 
 /** Returns the kind of hang to report now, if any. A VM that owes a sign of life after a failure is reported as stuck. */
 export function findReportableHang(
+  guest: GuestModel,
   monitor: GuestMonitorState,
   applications: GuestApplications,
   { wait }: GuestAssessment,
@@ -89,6 +91,8 @@ export function findReportableHang(
   const { hangEndedAt } = monitor.observations
   if (hangEndedAt !== undefined && elapsedMs(hangEndedAt, applications.now) < REPORT_AFTER_MS) return undefined
   if (wait !== undefined) return monitor.record.signs?.owesApplication ? 'in-boot' : undefined
+  // A VM that nobody depends on may wait at an installer or a prompt for as long as its owner likes.
+  if (shouldRun(guest) === false && listConfirmed(applications).length === 0) return undefined
   const hasBooted = listWatched(applications).some(({ id }) => hasAnsweredInThisRun(applications, id))
   return hasBooted || applications.uptimeMs >= QUIET_BOOT_MS ? 'in-boot' : undefined
 }

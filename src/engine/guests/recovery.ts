@@ -24,6 +24,7 @@ import { findOrderHold } from '../../core/guests/applications/restart-order.ts'
 import { pausedVmAdvice } from '../../core/guests/diagnosis.ts'
 import {
   adviseOnReset,
+  findHang,
   findHangBlocker,
   findReportableHang,
   findReportOnlyReason,
@@ -369,7 +370,7 @@ export class GuestRecovery {
     if (isSilenced(guest) || (misses === 0 && sample?.lock === undefined && !isUnresponsive(monitor))) return
     if (isStallExplainedByCluster(guest, model, sample?.lock) || isStallExplained(toHoldTarget(guest, model)))
       return this.#recordTime(guest, 'reportDeferredAt')
-    const hang = findReportableHang(monitor, this.#applications.get(guest), this.#assess(guest))
+    const hang = findReportableHang(guest, monitor, this.#applications.get(guest), this.#assess(guest))
     if (hang === 'usual') this.#reportUsualHang(guest, model)
     else if (hang !== undefined) this.#reportUnusualHang(guest, hang)
   }
@@ -450,11 +451,16 @@ export class GuestRecovery {
       this.#reportedReasons.delete(id)
       const guest = model.guests.find((candidate) => candidate.id === id)
       if (guest !== undefined) this.#recordTime(guest, 'hangEndedAt')
-      const isStopped = guest?.running === false
-      // The VM may run again before this is sent, so the sentence reports its stop in the past tense.
-      const outcome = isStopped ? 'was stopped, which ended its hang' : 'is no longer considered hung'
-      this.#setHungAlert(id, false, `${guest === undefined ? `VM ${id}` : formatGuestName(guest)} ${outcome}.`)
+      this.#setHungAlert(id, false, this.#describeEndOfHang(id, guest))
     }
+  }
+
+  #describeEndOfHang(id: string, guest: GuestModel | undefined): string {
+    if (guest === undefined)
+      return `${findHang(this.#deps.alerts(), this.#tracks.keyOf(id))?.guestTitle ?? `VM ${id}`} no longer exists.`
+    // The VM may run again before this is sent, so the sentence reports its stop in the past tense.
+    const outcome = guest.running === false ? 'was stopped, which ended its hang' : 'is no longer considered hung'
+    return `${formatGuestName(guest)} ${outcome}.`
   }
 
   #isNoLongerHung(id: string, { guests, sections }: ClusterModel): boolean {

@@ -76,7 +76,7 @@ function describeAllowance(guest: GuestModel, applications: readonly Application
 
 function explainNoRestart(reported: ReportedGuest): string {
   const { guest, mayRestart, restart, restartHold, isRebootOutstanding } = reported
-  const progress = guest.running ? ' It has not finished shutting down.' : ' It is not running again yet.'
+  const progress = guest.running ? ' The guest has not shut down.' : ' It is not running again yet.'
   if (restart?.stage === 'failed') return ` ${restart.sentence}${isRebootOutstanding ? progress : ''}`
   if (!mayRestart) return ''
   // The other guest has an alert of its own, which its owner may have muted.

@@ -1,5 +1,5 @@
 import { assessGuest } from '../../assessment/assess.ts'
-import { isSilenced } from '../../cluster/guest-state.ts'
+import { isManagedByHa, isSilenced } from '../../cluster/guest-state.ts'
 import { findLastStart } from '../../cluster/guest-tasks.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
@@ -15,7 +15,8 @@ const countBoots = ({ id }: GuestModel, { evidence }: ClusterContext) => evidenc
 function describeStarter(guest: GuestModel, { model }: ClusterContext): string {
   const task = findLastStart(guest, model.tasks)
   const isRecent = task !== undefined && getNodeTimes(model, guest.node).nowS - task.startS < HOUR_S
-  return isRecent ? `It was last started by ${task.user}.` : 'No task has started it, so it reboots from inside.'
+  if (isRecent) return `It was last started by ${task.user}.`
+  return isManagedByHa(guest) ? 'No user has started it.' : 'No task has started it, so it reboots from inside.'
 }
 
 export const guestRebooting: CheckAlert = {

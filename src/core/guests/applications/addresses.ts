@@ -49,7 +49,8 @@ export function followLostAddress({ record, observations, now }: GuestApplicatio
   if (!isIpv6(observations.address)) return undefined
   if (lostAddress !== undefined)
     return Math.abs(now.wallMs - lostAddress.sinceMs) < LOST_ADDRESS_MS ? lostAddress : undefined
-  const hasOnlyIpv6 = observations.network?.addresses.every(isIpv6) === true
+  // Windows and dhcpcd give themselves a link-local address when DHCP fails.
+  const hasOnlyIpv6 = observations.network?.addresses.every((each) => isIpv6(each) || each.startsWith('169.254.'))
   return before === undefined || isIpv6(before) || !hasOnlyIpv6
     ? undefined
     : { address: before, sinceMs: Math.round(now.wallMs) }

@@ -64,8 +64,8 @@ function needsOwner(member: ProblemMember, cause: Cause, nowMs: number): boolean
   if (!isCurrent || (isPassing(cause) && (alert.isPending || alert.severity === 'info'))) return false
   if (alert.severity === 'emergency') return true
   if (role === 'step' || role === 'expected') return false
-  // The owner at a console is told, without a sound, what has failed. Any other excuse says that time may cure it.
-  if (alert.quiet !== undefined && alert.quiet.code !== 'console') return false
+  // A console or the owner's choice holds only the ring back. Any other excuse says that time may cure the failure.
+  if (alert.quiet !== undefined && !['console', 'choice'].includes(alert.quiet.code)) return false
   if (alert.guestState !== undefined) return alert.guestState === 'lost' || alert.guestState === 'unexplained'
   return !isPassing(cause) || (isUrgentRole(member) && !endsWithCause(member, cause))
 }

@@ -15,6 +15,10 @@ const IPV6 = 'fd12:3456:789a::103'
 
 const listTitles = ({ guestPosts }) => guestPosts().map((text) => text.split('\n')[0])
 
+function runTask({ site }, type, forMs = 2_000) {
+  site.atThisMoment(() => addTask(site.world, site.cluster, { node: 'pve1', type, id: '103', forMs }))
+}
+
 function hangQemu({ act, guest }) {
   act('guest-hang')
   getGuestSystem(guest).haltReason = 'blocked'
@@ -54,10 +58,10 @@ test('a reboot whose task fails rings at once, and is no longer said to be under
   expect(night.posts().at(-1)).not.toContain('is being restarted')
 })
 
-test('a guest that keeps only its IPv6 address gets one warning, and an all-clear when IPv4 is back', async () => {
+test.each([[[IPV6]], [['169.254.7.7', IPV6]]])('a guest that is left with %s gets one warning', async (addresses) => {
   const night = await open(RESTART, { guest: { addresses: [ADDRESS, IPV6] } })
   await night.wait(3)
-  night.act('guest-addresses', { addresses: [IPV6] })
+  night.act('guest-addresses', { addresses })
   await night.wait(14)
   expect(listTitles(night)).toEqual([])
   await night.wait(30)
@@ -72,12 +76,10 @@ test('a guest that keeps only its IPv6 address gets one warning, and an all-clea
 
 test('the eighth boot within an hour gets one warning, which names the user', async () => {
   const night = await open(WATCHED)
-  const { site, act, wait } = night
+  const { act, wait } = night
   const countWarnings = () => night.guestPosts().filter((text) => text.includes('WARNING')).length
   for (let boot = 1; boot <= 10; boot += 1) {
-    site.atThisMoment(() =>
-      addTask(site.world, site.cluster, { node: 'pve1', type: 'qmstop', id: '103', forMs: 2_000 }),
-    )
+    runTask(night, 'qmstop')
     act('guest-stop')
     await wait(0.1)
     act('guest-start')
@@ -118,4 +120,78 @@ test('the all-clear and the history name an application that a restart has cured
   expect(night.posts().at(-1)).toContain('Films in 4K (port 8096) in minecraft (103) answers again, after a restart')
   const { problems } = await loadPastProblems(night.daemon())
   expect(problems.map(({ sentence }) => sentence)).toContainEqual(expect.stringMatching(/^Films in 4K in minecraft/))
+})
+
+/** Stops and starts the VM through Proxmox, and lets it hang at once. */
+async function restartIntoHang(night) {
+  runTask(night, 'qmstop')
+  night.act('guest-stop')
+  await night.wait(0.5)
+  night.act('guest-start')
+  await night.wait(2, () => night.guest.running)
+  night.act('guest-hang')
+}
+
+const countRings = (night) => listTitles(night).filter((title) => title.includes('CRITICAL')).length
+
+test('a VM that hangs behind its console, and again at once after a stop and a start, rings', async () => {
+  const night = await open(WATCHED)
+  runTask(night, 'vncproxy', 10 * MINUTE)
+  await night.wait(2)
+  night.act('guest-hang')
+  await night.wait(8)
+  await restartIntoHang(night)
+  await night.wait(14)
+  expect(countRings(night)).toBe(0)
+  await night.wait(5)
+  expect(countRings(night)).toBe(1)
+})
+
+test.each([true, false])('a VM that waits at a boot prompt rings only if it should run: %s', async (onboot) => {
+  const night = await open({}, { guest: { onboot } })
+  await restartIntoHang(night)
+  await night.wait(25)
+  expect(countRings(night)).toBe(Number(onboot))
+})
+
+test('what the owner has done at the console does not count towards the third failure', async () => {
+  const night = await open(RESTART)
+  runTask(night, 'vncproxy', 45 * MINUTE)
+  for (let round = 0; round < 2; round += 1) {
+    await night.wait(10)
+    night.act('application-die')
+    await night.wait(8)
+    night.act('application-revive')
+  }
+  await night.wait(80)
+  night.act('application-die')
+  await night.wait(20)
+  expect([night.requests(), countRings(night)]).toEqual([['reboot'], 0])
+})
+
+test('a removed application does not keep the failure of another one going', async () => {
+  const night = await open({ discover: true }, { guest: { applications: [{ port: 8096 }, { port: 8123 }] } })
+  await night.wait(1)
+  night.choose({ do: 'confirm', id: '8123' })
+  night.act('application-remove', { port: 8096 })
+  night.act('application-die', { port: 8123 })
+  await night.wait(10)
+  night.act('application-revive', { port: 8123 })
+  await night.wait(40)
+  runTask(night, 'vncproxy', 30 * MINUTE)
+  await night.wait(2)
+  night.act('guest-hang')
+  await night.wait(20)
+  expect(countRings(night)).toBe(1)
+})
+
+test('"Only warn" ends the reminders of an application that has rung', async () => {
+  const night = await open({ discover: true })
+  await night.wait(1)
+  night.choose({ do: 'confirm', id: '8096' })
+  night.act('application-die')
+  await night.wait(10)
+  night.choose({ do: 'unconfirm', id: '8096' })
+  await night.wait(250)
+  expect(countRings(night)).toBe(1)
 })
