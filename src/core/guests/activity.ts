@@ -210,12 +210,18 @@ type MonitoredGuest = {
   readonly hasLockInUse: boolean
 }
 
+/** A boot goes on after the VM has been stuck in it. */
+function isBooting({ record, observations: { sample, sampledAt, hangEndedAt } }: GuestMonitorState): boolean {
+  if (record.signs?.owesApplication || (sample?.uptimeS ?? 0) * 1000 < ROUTINE_AGENT_POLL_MS) return true
+  return hangEndedAt !== undefined && elapsedMs(hangEndedAt, sampledAt ?? hangEndedAt) < ROUTINE_AGENT_POLL_MS
+}
+
 function getRoutineIntervalMs({ monitorState: { record, observations }, isReportOnly }: MonitoredGuest): number {
   const { agentAnswered } = record.run
   if (agentAnswered === true && observations.agentLostAt !== undefined) return MINUTE_MS
   if (agentAnswered === true && isReportOnly) return HOUR_MS
-  // Retry sooner after a VM starts, because the first call usually comes before the guest agent is running.
-  if ((observations.sample?.uptimeS ?? 0) * 1000 < ROUTINE_AGENT_POLL_MS) return MINUTE_MS
+  // Retry sooner while a VM boots, because the first call usually comes before the guest agent is running.
+  if (isBooting({ record, observations })) return MINUTE_MS
   return isReportOnly ? ABSENT_AGENT_POLL_MS : ROUTINE_AGENT_POLL_MS
 }
 

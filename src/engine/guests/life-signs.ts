@@ -30,8 +30,9 @@ import type { ApplicationTracker } from './applications/tracker.ts'
 import type { GuestMonitorDeps } from './deps.ts'
 import type { GuestTracker } from './tracker.ts'
 
-/** A guest is asked this often during the first `BOOT_MS` after a failure, and otherwise in the routine rounds. */
+/** A guest is asked this often during the first `BOOT_MS` after a failure, and then every `LATE_INTERVAL_MS`. */
 export const SIGN_INTERVAL_MS = 10_000
+const LATE_INTERVAL_MS = 30_000
 const BOOT_MS = 15 * MINUTE_MS
 const ROUTINE_INTERVAL_MS = MINUTE_MS
 const PING_INTERVAL_MS = 5 * MINUTE_MS
@@ -56,6 +57,7 @@ export class LifeSignWatcher {
   readonly #applications: ApplicationTracker
   #observations = new Map<string, Observations>()
   #routineAt: Instant | undefined
+  #roundAt: Instant | undefined
 
   constructor(deps: GuestMonitorDeps, tracker: GuestTracker, applications: ApplicationTracker) {
     this.#deps = deps
@@ -67,7 +69,8 @@ export class LifeSignWatcher {
   async runRound(onRound?: (surroundings: Surroundings) => void): Promise<void> {
     const now = this.#deps.clock.now()
     const isRoutine = this.#routineAt === undefined || elapsedMs(this.#routineAt, now) >= ROUTINE_INTERVAL_MS
-    if (!isRoutine && !this.#isAnyBooting(now)) return
+    if (!isRoutine && !this.#isAnyDue(now)) return
+    this.#roundAt = now
     const surroundings = this.#applications.getSurroundings()
     onRound?.(surroundings)
     if (isRoutine) {
@@ -84,12 +87,13 @@ export class LifeSignWatcher {
     if (!this.#deps.signal.aborted) this.#tracker.save()
   }
 
-  #isAnyBooting(now: Instant): boolean {
+  #isAnyDue(now: Instant): boolean {
+    const isLate = elapsedMs(this.#roundAt ?? now, now) >= LATE_INTERVAL_MS
     const { guestRuns } = this.#deps.applications.facts()
     return [...this.#tracker.all].some(([id, { record }]) => {
       const run = guestRuns?.[id]
       if (isSilentSinceReset(record) && record.signs?.resetS === undefined) return true
-      return findSignWait(record, run) !== undefined && now.wallMs - (run?.upMs ?? 0) < BOOT_MS
+      return findSignWait(record, run) !== undefined && (isLate || now.wallMs - (run?.upMs ?? 0) < BOOT_MS)
     })
   }
 

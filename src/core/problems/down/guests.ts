@@ -1,4 +1,4 @@
-import { reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
+import { findReportedCondition, reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import { type AssessedGuest, assessGuest } from '../../assessment/assess.ts'
 import type { GuestAssessment } from '../../assessment/types.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
@@ -63,11 +63,16 @@ export function observeGuests(
         context,
         downHost: hosts.get(host),
         known: known.get(key),
-        reports: reports.get(key) ?? [],
+        reports: (reports.get(key) ?? []).filter((alert) => !isEarlierHang(alert, known.get(key))),
       }
       return observeGuest({ ...assessment, guest }, key, host, evidence) ?? []
     })
   })
+}
+
+/** A hang has had its ring. It does not ring again for the record that begins when the VM is reset or stops. */
+function isEarlierHang({ name, startsMs }: ProblemAlert, record: DownRecord | undefined): boolean {
+  return findReportedCondition(name) === 'hung' && startsMs <= (record?.sinceMs ?? Infinity)
 }
 
 function indexReports(site: Site, alerts: readonly ProblemAlert[]): ReadonlyMap<string, readonly ProblemAlert[]> {

@@ -195,3 +195,13 @@ test('"Only warn" ends the reminders of an application that has rung', async () 
   await night.wait(250)
   expect(countRings(night)).toBe(1)
 })
+
+test('the reset of a hung VM that its owner orders does not ring', async () => {
+  const night = await open(WATCHED)
+  night.act('guest-hang')
+  await night.wait(9)
+  const request = { cluster: 'main', guest: 'qemu/103', by: 'anna' }
+  void night.site.ask('a reset', (daemon) => daemon.guestOrderService().reset(request))
+  await night.wait(10)
+  expect([night.requests(), countRings(night)]).toEqual([['reset'], 1])
+})
