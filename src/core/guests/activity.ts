@@ -211,8 +211,8 @@ type MonitoredGuest = {
 }
 
 /** A boot goes on after the VM has been stuck in it. */
-function isBooting({ record, observations: { sample, sampledAt, hangEndedAt } }: GuestMonitorState): boolean {
-  if (record.signs?.owesApplication || (sample?.uptimeS ?? 0) * 1000 < ROUTINE_AGENT_POLL_MS) return true
+function isBooting({ sample, sampledAt, hangEndedAt }: GuestMonitorState['observations']): boolean {
+  if ((sample?.uptimeS ?? 0) * 1000 < ROUTINE_AGENT_POLL_MS) return true
   return hangEndedAt !== undefined && elapsedMs(hangEndedAt, sampledAt ?? hangEndedAt) < ROUTINE_AGENT_POLL_MS
 }
 
@@ -221,7 +221,7 @@ function getRoutineIntervalMs({ monitorState: { record, observations }, isReport
   if (agentAnswered === true && observations.agentLostAt !== undefined) return MINUTE_MS
   if (agentAnswered === true && isReportOnly) return HOUR_MS
   // Retry sooner while a VM boots, because the first call usually comes before the guest agent is running.
-  if (isBooting({ record, observations })) return MINUTE_MS
+  if (isBooting(observations)) return MINUTE_MS
   return isReportOnly ? ABSENT_AGENT_POLL_MS : ROUTINE_AGENT_POLL_MS
 }
 

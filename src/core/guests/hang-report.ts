@@ -87,7 +87,7 @@ export function findReportableHang(
     return listApplicationSigns(applications, REPORT_AFTER_MS).length > 0 ? undefined : 'of-process'
   if (!hasMissedPings(monitor)) return undefined
   if (monitor.record.run.agentAnswered) return 'usual'
-  // The sign of life that has ended a wait may be newer than the last sample.
+  // A sign of life during a wait may be newer than the last sample.
   const { hangEndedAt } = monitor.observations
   if (hangEndedAt !== undefined && elapsedMs(hangEndedAt, applications.now) < REPORT_AFTER_MS) return undefined
   if (wait !== undefined) return monitor.record.signs?.owesApplication ? 'in-boot' : undefined

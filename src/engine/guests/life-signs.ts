@@ -114,11 +114,17 @@ export class LifeSignWatcher {
       if (!mayBeUp) return
       const reply = await this.#ask(guest, { ...wait, kinds }, surroundings)
       if (reply !== 'life') return this.#store(guest, followPause(signs, wait, reply === 'silence', nowS))
-      if (this.#owesApplication(guest, { ...wait, kinds }, surroundings))
+      if (this.#owesApplication(guest, { ...wait, kinds }, surroundings)) {
+        this.#recordLife(guest)
         return this.#store(guest, followPause({ ...signs, owesApplication: true }, wait, true, nowS))
+      }
       if (signs.resetS !== undefined) this.#reportReturn(guest, surroundings)
     }
     this.#settle(guest, { kinds, address: this.#recallAddress(guest) }, surroundings)
+    this.#recordLife(guest)
+  }
+
+  #recordLife(guest: GuestModel): void {
     this.#tracker.update(guest, (state, now) => ({
       ...state,
       observations: { ...state.observations, hangEndedAt: now },

@@ -198,7 +198,7 @@ export type GuestObservations = {
   readonly inactivityExplainedAt?: Instant
   /** The last time that something explained the stall of a VM whose hang would only be reported. It delays no reset. */
   readonly reportDeferredAt?: Instant
-  /** The time at which `ProxmoxGuestHung` was last resolved, or a wait for a sign of life last ended. */
+  /** The time at which `ProxmoxGuestHung` was last resolved, or the VM last showed life during a wait for that. */
   readonly hangEndedAt?: Instant
 }
 

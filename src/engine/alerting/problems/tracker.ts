@@ -141,8 +141,9 @@ function awaitsEndOfMute(
   members: readonly LoadedProblemMember[],
   channel: string,
 ): boolean {
-  const { postedMs = 0, ended } = channels[channel] ?? {}
-  if (ending === undefined || postedMs === 0 || ended || tx.setup.getEditSupport(channel) !== false) return false
+  const { postedMs = 0, ended, refs = [] } = channels[channel] ?? {}
+  const canTakeBack = tx.setup.getEditSupport(channel) !== false && refs.length > 0
+  if (ending === undefined || postedMs === 0 || ended || canTakeBack) return false
   return (
     Math.abs(tx.nowMs - ending.atMs) < DAY_MS &&
     members.every(({ incident }) => isMuted(tx, incident) && !incident.muted?.ignored)
