@@ -254,6 +254,7 @@ export class ClusterService {
           findOutages: (id) => state().guestRecords[`${cluster}/${id}`]?.outages,
           countBoots: (id) => this.#guests.getMonitor(cluster)?.outages.countBoots(id) ?? 0,
           wasReportedHung: (id, since) => this.#guests.getMonitor(cluster)?.wasReportedHung(id, since) === true,
+          isHangSuspected: (id) => this.#guests.getMonitor(cluster)?.isHangSuspected(id) === true,
           findSignWait: (id, run, model) => {
             // The first evaluation begins before the guests have a monitor.
             const monitor = this.#guests.getMonitor(cluster)

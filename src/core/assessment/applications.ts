@@ -64,6 +64,7 @@ function findGuestExcuse(
   facts: GuestFacts,
 ): Excuse | undefined {
   if (condition === 'working') {
+    if (facts.evidence.isHangSuspected?.(guest.id)) return { code: 'guest', sentence: 'The VM may be hung.' }
     const hasJustBooted = facts.evidence.wasReportedHung?.(guest.id, addMs(facts.now, -AFTER_SIGN_MS))
     return hasJustBooted ? { code: 'settling', sentence: 'The guest has only just come back.' } : undefined
   }

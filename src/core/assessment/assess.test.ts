@@ -4,7 +4,7 @@ import { createClusterContext } from '../checks/frame/context.ts'
 import { buildClusterModel } from '../cluster/model.ts'
 import { DAY_MS, MINUTE_MS } from '../time.ts'
 import { assessGuest, findExcuse } from './assess.ts'
-import { countFailures, followOutages } from './outages.ts'
+import { followOutages, listFailureStarts } from './outages.ts'
 
 const agoS = (minutes: number) => NOW_S - minutes * 60
 const agoMs = (minutes: number) => NOW.wallMs - minutes * MINUTE_MS
@@ -97,6 +97,10 @@ describe('the failures of a day', () => {
 
   test('leave out what a person has stopped, and what is older', () => {
     expect(follow(undefined, assess(STOPPED, stoppedBy({ cause: 'person', user: 'anna@pve' })))).toBeUndefined()
-    expect(countFailures({ startsMs: [NOW.wallMs - DAY_MS - 1, agoMs(60)] }, NOW.wallMs)).toBe(2)
+    expect(listFailureStarts({ startsMs: [NOW.wallMs - DAY_MS - 1, agoMs(60)] }, agoMs(5), NOW.wallMs)).toHaveLength(2)
+  })
+
+  test('count one only once if a stop has interrupted it', () => {
+    expect(follow({ startsMs: OPEN.startsMs }, assess({}, hungFor(5)))).toEqual(OPEN)
   })
 })

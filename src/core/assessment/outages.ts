@@ -1,5 +1,5 @@
 import type { GuestOutages } from '../state/features/guests.ts'
-import { DAY_MS } from '../time.ts'
+import { DAY_MS, MINUTE_MS } from '../time.ts'
 import type { GuestAssessment } from './types.ts'
 
 // This file remembers since when a guest has not worked, and how often it has failed.
@@ -9,12 +9,16 @@ export const REPEATED_FAILURE_COUNT = 3
 /** A guest that keeps failing costs no more space than this. */
 const MAX_STARTS = 20
 
-const listRecent = (outages: GuestOutages | undefined, nowMs: number) =>
-  (outages?.startsMs ?? []).filter((ms) => Math.abs(nowMs - ms) < DAY_MS)
-
-/** Counts the failures of the last day for a guest that is failing now. */
-export function countFailures(outages: GuestOutages | undefined, nowMs: number): number {
-  return Math.max(1, listRecent(outages, nowMs).length + (outages?.isOpen ? 0 : 1))
+/** Adds the start of the present failure. One that a stop or a boot has only interrupted is not counted again. */
+export function listFailureStarts(
+  outages: GuestOutages | undefined,
+  sinceMs: number,
+  nowMs: number,
+): readonly number[] {
+  const recent = (outages?.startsMs ?? []).filter((ms) => Math.abs(nowMs - ms) < DAY_MS)
+  const lastMs = recent.at(-1)
+  const isKnown = lastMs !== undefined && (outages?.isOpen || sinceMs - lastMs < MINUTE_MS)
+  return isKnown ? recent : [...recent, Math.round(sinceMs)].slice(-MAX_STARTS)
 }
 
 /** Returns `before` itself if nothing has changed. `isAnyFailing` says whether an application has yet to answer. */
@@ -29,5 +33,5 @@ export function followOutages(
     return hasEnded ? { startsMs: before.startsMs } : before
   }
   if (failureCount === undefined) return before
-  return { startsMs: [...listRecent(before, nowMs), Math.round(sinceMs ?? nowMs)].slice(-MAX_STARTS), isOpen: true }
+  return { startsMs: listFailureStarts(before, sinceMs ?? nowMs, nowMs), isOpen: true }
 }

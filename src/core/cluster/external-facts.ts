@@ -83,6 +83,8 @@ export type ExternalFacts = {
   readonly findHang?: (guestId: string) => AlertFacts | undefined
   /** Reports whether `ProxmoxGuestHung` has been firing for a VM, or its wait for a sign of life has ended, since `since`. */
   readonly wasReportedHung?: (guestId: string, since: Instant) => boolean
+  /** Reports whether a VM has stopped responding so recently that its hang cannot be reported yet. */
+  readonly isHangSuspected?: (guestId: string) => boolean
   readonly findOutages?: (guestId: string) => GuestOutages | undefined
   /** Counts a guest's boots within the last hour, as far as this process has seen them. */
   readonly countBoots?: (guestId: string) => number

@@ -14,7 +14,7 @@ import type { GuestApplications } from '../state/features/applications.ts'
 import type { GuestMonitorState, GuestRecoveryPolicy } from '../state/features/guests.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
-import { hasMissedPings, isHalted, isUnresponsive, stalledMs } from './activity.ts'
+import { hasMissedPings, isHalted, isSuspect, isUnresponsive, stalledMs } from './activity.ts'
 import { hasAnsweredInThisRun, listConfirmed, listWatched } from './applications/health.ts'
 import { listApplicationSigns } from './life-signs.ts'
 import { findClusterResetBlocker, isExcludedFromRecovery } from './recover.ts'
@@ -66,6 +66,12 @@ export function isStallExplainedBySite(state: State, target: HoldTarget, now: In
 export function measureHangMs(monitor: GuestMonitorState, now: Instant): number {
   const { unresponsiveSince } = monitor.observations
   return unresponsiveSince === undefined ? stalledMs(monitor, now) : elapsedMs(unresponsiveSince, now)
+}
+
+/** Reports whether a VM has stopped responding, and will be reported as hung if that goes on for a few more minutes. */
+export function isHangSuspected(monitor: GuestMonitorState, now: Instant): boolean {
+  const isSilent = isUnresponsive(monitor) || (isSuspect(monitor, now) && (monitor.observations.misses ?? 0) > 0)
+  return isSilent && measureHangMs(monitor, now) < REPORT_AFTER_MS + MINUTE_MS
 }
 
 /** Judges the VM at the time of its last sample, so that a node that stops responding does not make it look hung. */

@@ -6,7 +6,7 @@ import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { isSampleDue, isUnresponsive, selectGuestsToPoll } from '../../core/guests/activity.ts'
 import { findLatestFailureMs } from '../../core/guests/applications/health.ts'
-import { isReportedHung } from '../../core/guests/hang-report.ts'
+import { isHangSuspected, isReportedHung } from '../../core/guests/hang-report.ts'
 import { findSignWait } from '../../core/guests/life-signs.ts'
 import { wasResetInLastDay } from '../../core/guests/recover.ts'
 import {
@@ -187,6 +187,10 @@ export class GuestMonitor {
   wasReportedHung(id: string, since: Instant): boolean {
     const { hangEndedAt } = this.guestStates.getState(id).observations
     return this.#isReportedHung(id) || (hangEndedAt !== undefined && elapsedMs(since, hangEndedAt) >= 0)
+  }
+
+  isHangSuspected(id: string): boolean {
+    return isHangSuspected(this.guestStates.getState(id), this.deps.clock.now())
   }
 
   #isReportedHung(id: string): boolean {

@@ -1,7 +1,7 @@
 import type { AlertFacts } from '../../core/alert-catalog/built-in-types.ts'
 import { isAlert, toRecordKey } from '../../core/alert-catalog/names.ts'
 import { hasStayedStopped } from '../../core/assessment/assess.ts'
-import { countFailures, REPEATED_FAILURE_COUNT } from '../../core/assessment/outages.ts'
+import { listFailureStarts, REPEATED_FAILURE_COUNT } from '../../core/assessment/outages.ts'
 import type { Permissions } from '../../core/audit/access/privileges.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
@@ -299,7 +299,8 @@ export class GuestRecovery {
     const resetCountText = `This is reset number ${stateWithReset.record.resets.length} in the last 24 hours.`
     const probesText = hasPanicked(before) ? '' : ' It has also stopped responding to probes.'
     const reasonText = purpose === 'guest-order' ? ' An operator asked for this.' : probesText
-    const failureCount = countFailures(before.record.outages, this.#deps.clock.now().wallMs)
+    const nowMs = this.#deps.clock.now().wallMs
+    const failureCount = listFailureStarts(before.record.outages, nowMs, nowMs).length
     // A failure that is already on record has an alert, which rings for it.
     const isRepeated =
       purpose !== 'guest-order' && !before.record.outages?.isOpen && failureCount >= REPEATED_FAILURE_COUNT

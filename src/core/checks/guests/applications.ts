@@ -228,7 +228,8 @@ const applicationDown: CheckAlert = {
     'Check its log in the guest, or choose "Restart guest" in the watchdog’s web UI. If this is routine, set how long it may be off.',
   forMs: 0,
   keepFiringMs: 0,
-  flapDamping: { afterEnds: 2, cooldownMs: 30 * MINUTE },
+  // An outage ends after a minute of answers, and a restart loop after five. The all-clear is due within 35.
+  flapDamping: { afterEnds: 2, cooldownMs: 29 * MINUTE },
   summary: (subjectName) => `${subjectName} is down`,
   findProblems: (context) => [...listFindings(context, ({ rings }) => rings), ...listHungBackupFindings(context)],
   isKnown(context, subject) {

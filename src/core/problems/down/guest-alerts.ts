@@ -32,7 +32,7 @@ export function findAlertStanding(site: Site, labels: Labels, startsMs: number):
   const standings = listAlertGuests(site, labels).map((guest): GuestStanding => {
     const assessment = assessGuest(guest, context)
     return {
-      ...findExcuses(assessment, context, labels, startsMs),
+      ...findExcuses(assessment, labels, startsMs),
       ...findReturn(site, { ...assessment, guest }, context, { labels, startsMs }),
     }
   })
@@ -40,19 +40,14 @@ export function findAlertStanding(site: Site, labels: Labels, startsMs: number):
 }
 
 /** Says what holds the ring of an alert back, and whether its guest has failed again. */
-function findExcuses(
-  assessment: GuestAssessment,
-  { evidence }: ClusterContext,
-  { alertname, application }: Labels,
-  startsMs: number,
-): GuestStanding {
+function findExcuses(assessment: GuestAssessment, { alertname, application }: Labels, startsMs: number): GuestStanding {
   const { condition, applications, failureCount, stoppedMs = 0 } = assessment
   const reported = findReportedCondition(alertname)
   if (reported === 'application-down') {
     const failures = applications.filter((each) => each.application.id === (application ?? each.application.id))
     // The alert ends a moment after its application's outage, or later if its guest has failed in that moment.
     const isInHungBackup = assessment.report?.applications.some(({ hungBackup }) => hungBackup !== undefined)
-    if (failures.length === 0) return evidence.applications === undefined || isInHungBackup ? {} : { quiet: SUPERSEDED }
+    if (failures.length === 0) return isInHungBackup ? {} : { quiet: SUPERSEDED }
     const quiets = failures.map((failure) => findExcuse(failure, 'quiets'))
     const quiet = quiets.includes(undefined) ? undefined : quiets[0]
     return { quiet, failureCount: failures.some(({ rings }) => rings) ? failureCount : undefined }

@@ -205,3 +205,14 @@ test('the reset of a hung VM that its owner orders does not ring', async () => {
   await night.wait(10)
   expect([night.requests(), countRings(night)]).toEqual([['reset'], 1])
 })
+
+test('a restart of the watchdog does not ring for an application whose owner is at the console', async () => {
+  const night = await open(WATCHED)
+  runTask(night, 'vncproxy', 60 * MINUTE)
+  await night.wait(1)
+  night.act('application-die')
+  await night.wait(8)
+  night.site.watchdog.kill(1_000)
+  await night.wait(10)
+  expect(night.levels()).toEqual(['WARNING'])
+})
