@@ -100,6 +100,11 @@ describe('the failures of a day', () => {
     expect(listFailureStarts({ startsMs: [NOW.wallMs - DAY_MS - 1, agoMs(60)] }, agoMs(5), NOW.wallMs)).toHaveLength(2)
   })
 
+  test('end when a person stops the guest', () => {
+    const stopped = assess(STOPPED, stoppedBy({ cause: 'person', user: 'anna@pve' }))
+    expect(follow(OPEN, stopped, true)).toEqual({ startsMs: OPEN.startsMs })
+  })
+
   test('count one only once if a stop has interrupted it', () => {
     expect(follow({ startsMs: OPEN.startsMs }, assess({}, hungFor(5)))).toEqual(OPEN)
   })
