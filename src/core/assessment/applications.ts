@@ -16,6 +16,8 @@ const AFTER_SIGN_MS = 2.5 * MINUTE_MS
 /** An alert that is still firing does not ring while its guest has a later failure, or is coming back from one. */
 export const SUPERSEDED: Excuse = { code: 'superseded', sentence: 'Something else has happened to the guest since.' }
 const ANSWERING: Excuse = { code: 'answer', sentence: 'It has answered the last probe.' }
+/** What would delay a new alert also holds back the ring of one that is firing. */
+const UNPROVEN: Excuse = { code: 'unproven', sentence: 'The probes do not prove that it is still down.' }
 const ONLY_WARNS: Excuse = { code: 'choice', sentence: 'You have chosen “Only warn” for it.' }
 
 /** An application without a choice may have been removed, so it rings only if restarts have not helped. */
@@ -38,14 +40,16 @@ export function listApplicationFailures(
     const { sinceMs } = application.down
     const rings = isWorthRinging(report, application)
     const guestExcuse = findGuestExcuse(guest, standing, facts)
+    const probeExcuse = findProbeExcuse(guest, report, application, facts)
     const excuses = [
       guestExcuse,
       findRestartExcuse(guest, report, application, facts),
-      findProbeExcuse(guest, report, application, facts),
+      probeExcuse,
       ...(rings && report.restart === undefined ? listOwnersWork(guest, sinceMs, facts) : []),
       guestExcuse && SUPERSEDED,
       application.isAnswering ? ANSWERING : undefined,
       application.isRingDeclined ? ONLY_WARNS : undefined,
+      probeExcuse && UNPROVEN,
     ]
     return { application, sinceMs, rings, excuses: keepCurrent(excuses, facts) }
   })

@@ -47,6 +47,7 @@ export const EXCUSE_EFFECTS = {
   superseded: 'quiets',
   answer: 'quiets',
   choice: 'quiets',
+  unproven: 'quiets',
 } as const
 
 /** The times are missing if they are not known, as for the end of a task. */

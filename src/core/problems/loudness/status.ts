@@ -1,5 +1,6 @@
 import { isCriticalOrWorse } from '../../alert-catalog/severity.ts'
 import { REPEATED_FAILURE_COUNT } from '../../assessment/outages.ts'
+import type { Excuse } from '../../assessment/types.ts'
 import { isOverdue } from '../down/records.ts'
 import type { DownRecord } from '../down/types.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
@@ -58,14 +59,16 @@ function isUnattended(cause: Cause): boolean {
 
 const isPassing = ({ isHandled, planned, hasEnded }: Cause) => isHandled === true || planned || hasEnded === true
 
+/** With these excuses, the owner is needed all the same. Any other says that time may cure the failure. */
+const HOLDS_ONLY_RING: readonly Excuse['code'][] = ['console', 'choice', 'unproven']
+
 function needsOwner(member: ProblemMember, cause: Cause, nowMs: number): boolean {
   const { alert, role } = member
   const isCurrent = alert.status === 'notice' ? isCurrentlyUrgent(member, cause, nowMs) : isOngoing(member)
   if (!isCurrent || (isPassing(cause) && (alert.isPending || alert.severity === 'info'))) return false
   if (alert.severity === 'emergency') return true
   if (role === 'step' || role === 'expected') return false
-  // A console or the owner's choice holds only the ring back. Any other excuse says that time may cure the failure.
-  if (alert.quiet !== undefined && !['console', 'choice'].includes(alert.quiet.code)) return false
+  if (alert.quiet !== undefined && !HOLDS_ONLY_RING.includes(alert.quiet.code)) return false
   if (alert.guestState !== undefined) return alert.guestState === 'lost' || alert.guestState === 'unexplained'
   return !isPassing(cause) || (isUrgentRole(member) && !endsWithCause(member, cause))
 }
