@@ -16,8 +16,8 @@ const AFTER_SIGN_MS = 2.5 * MINUTE_MS
 /** An alert that is still firing does not ring while its guest has a later failure, or is coming back from one. */
 export const SUPERSEDED: Excuse = { code: 'superseded', sentence: 'Something else has happened to the guest since.' }
 const ANSWERING: Excuse = { code: 'answer', sentence: 'It has answered the last probe.' }
-/** What would delay a new alert also holds back the ring of one that is firing. */
-const UNPROVEN: Excuse = { code: 'unproven', sentence: 'The probes do not prove that it is still down.' }
+/** A boot is seen before its task, and may cure an application whose ring a console has held back. */
+const STARTING: Excuse = { code: 'boot', sentence: 'Its guest has just booted.' }
 const ONLY_WARNS: Excuse = { code: 'choice', sentence: 'You have chosen “Only warn” for it.' }
 
 /** An application without a choice may have been removed, so it rings only if restarts have not helped. */
@@ -49,7 +49,7 @@ export function listApplicationFailures(
       guestExcuse && SUPERSEDED,
       application.isAnswering ? ANSWERING : undefined,
       application.isRingDeclined ? ONLY_WARNS : undefined,
-      probeExcuse && UNPROVEN,
+      application.isStarting && probeExcuse ? STARTING : undefined,
     ]
     return { application, sinceMs, rings, excuses: keepCurrent(excuses, facts) }
   })

@@ -47,7 +47,7 @@ export const EXCUSE_EFFECTS = {
   superseded: 'quiets',
   answer: 'quiets',
   choice: 'quiets',
-  unproven: 'quiets',
+  boot: 'quiets',
 } as const
 
 /** The times are missing if they are not known, as for the end of a task. */

@@ -60,7 +60,7 @@ function isUnattended(cause: Cause): boolean {
 const isPassing = ({ isHandled, planned, hasEnded }: Cause) => isHandled === true || planned || hasEnded === true
 
 /** With these excuses, the owner is needed all the same. Any other says that time may cure the failure. */
-const HOLDS_ONLY_RING: readonly Excuse['code'][] = ['console', 'choice', 'unproven']
+const HOLDS_ONLY_RING: readonly Excuse['code'][] = ['console', 'choice', 'boot']
 
 function needsOwner(member: ProblemMember, cause: Cause, nowMs: number): boolean {
   const { alert, role } = member
