@@ -49,7 +49,7 @@ export function listApplicationFailures(
       guestExcuse && SUPERSEDED,
       application.isAnswering ? ANSWERING : undefined,
       application.isRingDeclined ? ONLY_WARNS : undefined,
-      application.isStarting && probeExcuse ? STARTING : undefined,
+      application.isStarting && probeExcuse ? { ...STARTING, untilMs: probeExcuse.untilMs } : undefined,
     ]
     return { application, sinceMs, rings, excuses: keepCurrent(excuses, facts) }
   })
