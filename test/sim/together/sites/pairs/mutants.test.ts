@@ -13,7 +13,10 @@ const rows = parseTable(readFileSync(new URL('pairs.txt', import.meta.url), 'utf
 test.each([
   {
     fault: 'every outage of an application rings again after an hour',
-    edits: edit(APPLICATIONS, ' && since !== undefined && down.sinceMs > since.wallMs', ''),
+    edits: [
+      ...edit(APPLICATIONS, ' && since !== undefined && down.sinceMs > since.wallMs', ''),
+      ...edit('problems/loudness/facts.ts', ' && !hasRelapseRung(alert)', ''),
+    ],
     name: 'vm: app-broken',
     kind: 'rang again',
   },
