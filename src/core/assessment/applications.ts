@@ -1,5 +1,5 @@
 import type { GuestModel } from '../cluster/model-types.ts'
-import { getNodeTimes, toWallMs } from '../cluster/node-times.ts'
+import { findNodeBootMs } from '../cluster/node-times.ts'
 import type { ApplicationReport, ApplicationStatus } from '../state/features/applications.ts'
 import { addMs, MINUTE_MS } from '../time.ts'
 import type { Standing } from './condition.ts'
@@ -35,11 +35,11 @@ export function listApplicationFailures(
   report: ApplicationReport,
   facts: GuestFacts,
 ): ApplicationFailure[] {
+  const guestExcuse = findGuestExcuse(guest, standing, facts)
   return report.applications.flatMap((application) => {
     if (application.state !== 'down' || application.down === undefined) return []
     const { sinceMs } = application.down
     const rings = isWorthRinging(report, application)
-    const guestExcuse = findGuestExcuse(guest, standing, facts)
     const probeExcuse = findProbeExcuse(guest, report, application, facts)
     const excuses = [
       guestExcuse,
@@ -79,7 +79,7 @@ function findGuestExcuse(
 
 /** The time before the last boot of the guest's node does not count, because that boot may cure the application too. */
 function findPatienceEndMs({ node }: GuestModel, failedForMs: number, { model, now }: GuestFacts): number {
-  const bootedMs = toWallMs(model, node, getNodeTimes(model, node).bootedS ?? 0)
+  const bootedMs = findNodeBootMs(model, node)
   return Math.max(now.wallMs - failedForMs, bootedMs) + RESTART_PATIENCE_MS
 }
 

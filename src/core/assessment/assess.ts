@@ -1,7 +1,7 @@
 import { isManagedByHa, shouldRun } from '../cluster/guest-state.ts'
 import { MISSED_AFTER_S } from '../cluster/guest-stops.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
-import { getNodeTimes, toWallMs } from '../cluster/node-times.ts'
+import { findNodeBootMs } from '../cluster/node-times.ts'
 import type { GuestOutages } from '../state/features/guests.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
 import { type Instant, MINUTE_MS } from '../time.ts'
@@ -79,10 +79,7 @@ function hasFailed(guest: GuestModel, assessment: GuestAssessment, { model, now 
       return cause === 'failure'
     case 'booting':
     case 'stuck':
-      return (
-        assessment.wait !== undefined &&
-        failedMs - toWallMs(model, guest.node, getNodeTimes(model, guest.node).bootedS ?? 0) > NODE_BOOT_MS
-      )
+      return assessment.wait !== undefined && failedMs - findNodeBootMs(model, guest.node) > NODE_BOOT_MS
     case 'stopped': {
       const isMissed = cause === 'unexplained' && shouldRun(guest) === true && explainDelay(assessment) === undefined
       return stop?.cause === 'oom' || (isMissed && now.wallMs - failedMs >= MISSED_AFTER_S * 1000)

@@ -3,7 +3,7 @@ import { isManagedByHa, isSilenced, shouldRun } from '../cluster/guest-state.ts'
 import { isLoss } from '../cluster/guest-stops.ts'
 import { findLastStart } from '../cluster/guest-tasks.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
-import { getNodeTimes, toWallMs } from '../cluster/node-times.ts'
+import { findNodeBootMs, toWallMs } from '../cluster/node-times.ts'
 import { CONSOLE_TASKS, findGuestTask, isRunning, isTaskForGuest } from '../cluster/tasks.ts'
 import type { Task } from '../cluster/types.ts'
 import { HOUR_MS, MINUTE_MS } from '../time.ts'
@@ -134,8 +134,7 @@ function findStartMs(guest: GuestModel, { model }: GuestFacts): number {
 
 /** A start through Proxmox, or with the guest's node, gets its time. A reboot from inside does not get it again. */
 export function findStartExcuse(guest: GuestModel, facts: GuestFacts): Excuse {
-  const { bootedS = 0 } = getNodeTimes(facts.model, guest.node)
-  const sinceMs = Math.max(findStartMs(guest, facts), toWallMs(facts.model, guest.node, bootedS))
+  const sinceMs = Math.max(findStartMs(guest, facts), findNodeBootMs(facts.model, guest.node))
   return { code: 'start', sentence: 'The guest has just been started.', sinceMs, untilMs: sinceMs + START_MS }
 }
 

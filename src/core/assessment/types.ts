@@ -7,7 +7,7 @@ import type { ApplicationReport, ApplicationStatus } from '../state/features/app
 import type { LifeSign } from '../state/features/guests.ts'
 import type { Instant } from '../time.ts'
 
-/** What is known about a cluster. The context of a check has all of this. */
+/** The assessment reads these facts about a cluster. The context of a check has all of them. */
 export type GuestFacts = {
   readonly model: ClusterModel
   readonly boots: BootsByNode

@@ -50,3 +50,8 @@ function readNodeTimes({ at, sections }: ClusterModel, { own, resourceRow }: Nod
   if (isRowOfLaterBoot) return { nowS, bootedS: nowS - rowAgeS - resourceRow.uptimeS }
   return { nowS, bootedS: ownBootS, bootId: own?.value.bootId }
 }
+
+/** Returns when a node last booted, on the watchdog's wall clock. */
+export function findNodeBootMs(model: ClusterModel, node: string): number {
+  return toWallMs(model, node, getNodeTimes(model, node).bootedS ?? 0)
+}

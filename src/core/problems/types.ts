@@ -81,7 +81,7 @@ export type ProblemAlert = {
   readonly isHeldUp?: boolean
   /** Whether the guest has been started again, but has not shown a sign of life yet. */
   readonly isBooting?: boolean
-  /** What keeps the alert from ringing for now, according to the assessment of its guest. */
+  /** This excuse, from the assessment of its guest, keeps the alert from ringing for now. */
   readonly quiet?: Excuse
   /** The number of its guest's failures within a day, while the latest one lasts. */
   readonly failureCount?: number
