@@ -1,7 +1,7 @@
 import type { FollowUp } from '../alerts/delivery/events.ts'
 import type { GuestRemedy } from '../guests/remedies.ts'
 import { isRecord } from '../json.ts'
-import { MINUTE_MS } from '../time.ts'
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../time.ts'
 
 // This file says what a button's key stands for, and how often it may be pressed.
 
@@ -33,6 +33,10 @@ export type KeyRecord = {
   readonly owed?: readonly FollowUp[]
   /** Set if its remedy could not be carried out, so that there is no result to wait for. */
   readonly hasFailed?: boolean
+  /** When its incidents were found to have ended. It never acts again, and is kept only so that a press is answered. */
+  readonly endedMs?: number
+  /** Set once a press has been told that the key has ended. */
+  readonly isEndAnswered?: boolean
 }
 
 export const BUTTON_LABELS: Readonly<Record<Offer['order'], string>> = {
@@ -48,12 +52,24 @@ const MAX_PRESS_AGE_MS = 5 * MINUTE_MS
 const MAX_ANSWERS = 3
 /** Every press costs a write, so a key that is flooded is no longer heard. */
 const MAX_PRESSES = 100
+const LISTEN_AFTER_END_MS = HOUR_MS
+/** An old ring stays on the phone, beside the one for the next failure. */
+const KEEP_AFTER_END_MS = DAY_MS
 
-export function isNewPress({ pressIds }: KeyRecord, press: { readonly id: string; readonly ageMs: number }): boolean {
-  return press.ageMs <= MAX_PRESS_AGE_MS && !pressIds.includes(press.id) && pressIds.length < MAX_PRESSES
+export function isNewPress({ pressIds, isEndAnswered }: KeyRecord, pressId: string): boolean {
+  return !isEndAnswered && !pressIds.includes(pressId) && pressIds.length < MAX_PRESSES
 }
 
+export const isTooLate = ({ ageMs }: { readonly ageMs: number }) => ageMs > MAX_PRESS_AGE_MS
+
+/** This limits the answers to presses that do nothing. The press that acts is always answered. */
 export const mayAnswer = ({ pressIds }: KeyRecord) => pressIds.length < MAX_ANSWERS
+
+const measureEndedMs = ({ endedMs }: KeyRecord, nowMs: number) => Math.abs(nowMs - (endedMs ?? nowMs))
+
+export const isListenedFor = (key: KeyRecord, nowMs: number) => measureEndedMs(key, nowMs) < LISTEN_AFTER_END_MS
+
+export const isExpired = (key: KeyRecord, nowMs: number) => measureEndedMs(key, nowMs) >= KEEP_AFTER_END_MS
 
 export const sharesIncident = (a: Offer, b: Offer) => a.incidents.some((id) => b.incidents.includes(id))
 

@@ -51,6 +51,24 @@ it('the age of a press follows the clock of the ntfy server, and the old cache i
   expect(presses[0]?.ageMs).toBeLessThan(3_600_000)
 })
 
+it('ntfy is asked for the presses that a restart or a failure has missed, until a read finds no more', async () => {
+  let nowMs = 0
+  const { ntfy, server, reader, post, read } = await open({ now: () => nowMs })
+  post()
+  nowMs += 20 * 60_000
+  expect(await read()).toHaveLength(1)
+  server.mode = 'reset'
+  expect(await reader.read(neverAborted)).toMatchObject({ ok: false })
+  post()
+  nowMs += 3 * 3_600_000
+  server.mode = 'ok'
+  expect((await read()).map(({ ageMs }) => Math.floor(ageMs / 3_600_000))).toEqual([3])
+  ntfy.reply = () => ({ status: 200, body: '{"id":"o1","time":1,"event":"open"}\n' })
+  await read()
+  await read()
+  expect(server.requests.slice(-3).map(({ query }) => query.get('since'))).toEqual(['720m', '720m', '6m'])
+})
+
 it('endless presses do not make the reads spend the allowance of the rings', async () => {
   vi.useFakeTimers({ toFake: ['performance'] })
   onTestFinished(() => void vi.useRealTimers())
@@ -69,10 +87,14 @@ it('a stream of ntfy that ends without a press is not a failure', async () => {
   expect(await read()).toEqual([])
 })
 
-it('a flood of text that hides the presses is reported', async () => {
-  const { post, read } = await open()
+it('a flood of text that hides the presses is reported, and hides them only for minutes', async () => {
+  let nowMs = 0
+  const { post, read } = await open({ now: () => nowMs })
   for (let count = 0; count < 100; count += 1) post('x'.repeat(4000))
   await expect(read()).rejects.toThrow('larger than')
+  nowMs += 7 * 60_000
+  post()
+  expect(await read()).toHaveLength(1)
 })
 
 it.each(['ratelimit', 'error', 'not-found', 'reset', 'garbage'] as const)(

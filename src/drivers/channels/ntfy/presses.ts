@@ -14,10 +14,11 @@ const READ_RATE_LIMIT = { burst: 6, refillMs: 30_000 }
 const READ_DURATION_MS = 50_000
 const WAIT_AFTER_REFUSAL_MS = 60_000
 /**
- * Each read begins this far back by the server's clock, which covers every press that still counts. Continuing from a
- * message's ID would return the whole cache if the server did not know that ID.
+ * Each read begins this far back by the server's clock. Continuing from a message's ID would return the whole cache if
+ * the server did not know that ID. `usual` covers every press that can still act. The others find the presses that were
+ * missed during a restart or without a connection, which have to be answered. By default, ntfy keeps 12 hours.
  */
-const LOOK_BACK = '6m'
+const LOOK_BACK = { usual: '6m', first: '60m', afterFailure: '720m' }
 /** This is more than one response can hold. */
 const MAX_SEEN_IDS = 5000
 const MAX_ANSWER_LENGTH = 1000
@@ -30,6 +31,7 @@ export class NtfyPressReader implements PressReader {
   readonly #settings: NtfySettings
   readonly #answerTopic: Topic
   #seenIds = new Set<string>()
+  #lookBack = LOOK_BACK.first
   #bucket = createFullBucket(READ_RATE_LIMIT, performance.now())
 
   constructor(settings: NtfySettings, answerTopic: Topic) {
@@ -77,7 +79,7 @@ export class NtfyPressReader implements PressReader {
     const startedMs = performance.now()
     const stream = new KeyStream(this.#seenIds)
     const pressed = new AbortController()
-    const response = await callServer(this.#settings, `/${topic}/json?since=${LOOK_BACK}`, {
+    const response = await callServer(this.#settings, `/${topic}/json?since=${this.#lookBack}`, {
       headers,
       timeoutMs,
       signal: AbortSignal.any([signal, pressed.signal]),
@@ -89,6 +91,10 @@ export class NtfyPressReader implements PressReader {
     })
     const { openedS, newKeys } = stream
     const isFlooded = !response.ok && response.code === 'malformed-answer' && newKeys.size === 0
+    // The cache arrives in pieces, so a read that ends with a press may not have seen all of it.
+    const isCaughtUp = openedS !== undefined && newKeys.size === 0
+    if (isFlooded || isCaughtUp) this.#lookBack = LOOK_BACK.usual
+    else if (openedS === undefined && !signal.aborted) this.#lookBack = LOOK_BACK.afterFailure
     if (openedS === undefined || isFlooded || signal.aborted) return toReadFailure(response, [...secrets, topic])
     this.#seenIds = new Set([...this.#seenIds, ...newKeys.keys()].slice(-MAX_SEEN_IDS))
     // The server rounds its times down to seconds.

@@ -1,7 +1,7 @@
 import { isApplicationAlert } from '../../../core/alert-catalog/guest-conditions.ts'
 import type { Incident } from '../../../core/alert-catalog/types.ts'
 import { getAlertSummary } from '../../../core/alerts/incidents/incident.ts'
-import { isNewPress, type KeyRecord, mayAnswer, type Remedy } from '../../../core/buttons/keys.ts'
+import { isNewPress, isTooLate, type KeyRecord, mayAnswer, type Remedy } from '../../../core/buttons/keys.ts'
 import type { Hold } from '../../../core/codes.ts'
 import { formatShortList, stripFinalPeriod } from '../../../core/format.ts'
 import { findRestartStage } from '../../../core/guests/remedies.ts'
@@ -9,7 +9,7 @@ import type { Press, PressReader } from '../../../ports/buttons.ts'
 import type { AlertingSetup, AlertPathDeps } from '../deps.ts'
 import { executeAcknowledge } from '../operator-commands.ts'
 import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from '../transaction-runner.ts'
-import { findLiveKey, hashKey, listFiring, saveKey, useKey } from './keys.ts'
+import { findKey, findLiveKey, hashKey, isLive, listFiring, saveKey, useKey } from './keys.ts'
 
 export type PressDeps = Pick<AlertPathDeps, 'log' | 'remedies'> & {
   readonly transactions: TransactionRunner
@@ -20,8 +20,16 @@ export type PressDeps = Pick<AlertPathDeps, 'log' | 'remedies'> & {
 
 const ALREADY_USED = 'This button has already been used, so nothing more was done.'
 const NOT_SAVED = 'Nothing was done, because the watchdog cannot save its state. Check its disk.'
-const ENDED = 'Nothing was done, because the alert has ended.'
+const ENDED = 'Nothing was done, because the alert has ended. If there is a newer message, use its buttons.'
+const TOO_LATE = 'Nothing was done, because your press reached the watchdog more than five minutes late. Press again.'
+const CANCELLED = 'The restart has been cancelled for this outage, and its reminders have stopped.'
 const NOT_ALLOWED = 'Nothing was done, because this channel may no longer order repairs.'
+
+/** `key` is as it was before the press. `refusal` is set if the press cannot act, whatever its order is. */
+type Admission = { readonly key: KeyRecord; readonly refusal?: string }
+
+/** `hasActed` is set if the press has used up its key. */
+type Answer = { readonly text: string; readonly hasActed?: boolean }
 
 /** Carries out the presses of all channels, and answers them. */
 export class PressHandler {
@@ -37,57 +45,64 @@ export class PressHandler {
     if (closeSignal.aborted || !isLeader()) return
     const admitted = transactions.run((tx) => admit(tx, channel, press))
     if (!admitted.ok) return log('warn', `A button was pressed on ${channel}. ${NOT_SAVED}`)
-    const key = admitted.value
-    if (key === undefined) return
-    if (mayAnswer(key)) await press.confirmReceipt(closeSignal)
+    if (admitted.value === undefined) return
+    const { key, refusal } = admitted.value
+    if (mayAnswer(key) || refusal === undefined) await press.confirmReceipt(closeSignal)
     if (closeSignal.aborted) return
     const by = press.user === undefined ? `Someone on ${channel}` : `User ${press.user} on ${channel}`
-    const text = await this.#carryOut(key, reader, by)
-    if (!mayAnswer(key)) return
-    const answered = await press.answer(text, closeSignal)
+    const answer: Answer = refusal === undefined ? await this.#carryOut(key, reader, by) : { text: refusal }
+    if (!mayAnswer(key) && !answer.hasActed) return
+    const answered = await press.answer(answer.text, closeSignal)
     if (!answered.ok) log('warn', `Could not answer a press on ${channel}: ${answered.sentence}`)
   }
 
-  async #carryOut(key: KeyRecord, reader: PressReader, by: string): Promise<string> {
-    const { offer, usedMs } = key
-    if (usedMs !== undefined) return ALREADY_USED
+  async #carryOut(key: KeyRecord, reader: PressReader, by: string): Promise<Answer> {
+    const { offer } = key
     if (offer.target === undefined) {
       const result = this.#deps.transactions.run((tx) => acknowledge(tx, key, by))
-      return result.ok ? result.value : NOT_SAVED
+      return result.ok ? result.value : { text: NOT_SAVED }
     }
     const guest = `${offer.target.cluster}/${offer.target.guest}`
-    if (this.#busyGuests.has(guest)) return 'An earlier press for this guest is still being carried out.'
+    if (this.#busyGuests.has(guest)) return { text: 'An earlier press for this guest is still being carried out.' }
     this.#busyGuests.add(guest)
     try {
       const privacy = await reader.checkPrivacy(this.#deps.closeSignal)
-      return privacy.ok ? await this.#repair(key, offer, by) : `Nothing was done. ${privacy.sentence}`
+      return privacy.ok ? await this.#repair(key, offer, by) : { text: `Nothing was done. ${privacy.sentence}` }
     } finally {
       this.#busyGuests.delete(guest)
     }
   }
 
-  async #repair(key: KeyRecord, remedy: Remedy, by: string): Promise<string> {
+  async #repair(key: KeyRecord, remedy: Remedy, by: string): Promise<Answer> {
     const { transactions, remedies, closeSignal } = this.#deps
+    let hasActed = false
     const commit = (): Hold | undefined => {
       if (closeSignal.aborted) return { code: 'stopping', sentence: 'The watchdog is stopping.' }
       const result = transactions.run((tx) => commitRemedy(tx, key, by))
       const sentence = result.ok ? result.value : NOT_SAVED
+      hasActed = sentence === undefined
       return sentence === undefined ? undefined : { code: 'button', sentence }
     }
     const response = await remedies?.()?.run(remedy, by, commit)
-    if (response === undefined) return 'Nothing was done, because no Proxmox cluster is configured.'
+    if (response === undefined) return { text: 'Nothing was done, because no Proxmox cluster is configured.' }
     if (!response.ok && response.code !== 'unclear' && !closeSignal.aborted)
       transactions.run((tx) => recordFailure(tx, key))
-    return response.sentence
+    return { text: response.sentence, hasActed }
   }
 }
 
-/** Stores a press before it is judged, so that it cannot run when it is read again. Returns its key as it was before. */
-function admit(tx: AlertTransaction, channel: string, press: Press): KeyRecord | undefined {
-  const key = findLiveKey(tx, hashKey(press.key))
-  if (key?.channel !== channel || !tx.setup.channel(channel)?.buttons || !isNewPress(key, press)) return undefined
-  saveKey(tx, { ...key, pressIds: [...key.pressIds, press.id] })
-  return key
+/** Stores a press before it is judged, so that it can neither run nor be answered when it is read again. */
+function admit(tx: AlertTransaction, channel: string, press: Press): Admission | undefined {
+  const key = findKey(tx, hashKey(press.key))
+  if (key?.channel !== channel || !tx.setup.channel(channel)?.buttons || !isNewPress(key, press.id)) return undefined
+  const pressIds = [...key.pressIds, press.id]
+  if (!isLive(tx, key)) {
+    saveKey(tx, { ...key, pressIds, isEndAnswered: true })
+    return { key, refusal: ENDED }
+  }
+  saveKey(tx, { ...key, pressIds })
+  if (key.usedMs !== undefined) return { key, refusal: ALREADY_USED }
+  return { key, refusal: isTooLate(press) ? TOO_LATE : undefined }
 }
 
 function findRefusal(tx: AlertTransaction, { hash }: KeyRecord): string | undefined {
@@ -112,19 +127,22 @@ function recordFailure(tx: AlertTransaction, { hash }: KeyRecord): void {
 }
 
 /** As on the page, a restart is cancelled by acknowledging its announcement. */
-function acknowledge(tx: AlertTransaction, key: KeyRecord, by: string): string {
+function acknowledge(tx: AlertTransaction, key: KeyRecord, by: string): Answer {
   const refusal = findRefusal(tx, key)
-  if (refusal !== undefined) return refusal
+  if (refusal !== undefined) return { text: refusal }
   const incidents = listFiring(tx, key.offer.incidents)
   const state = tx.setup.site?.().state
   const stages = incidents.filter(isAboutApplication).map((incident) => state && findRestartStage(state, incident))
   if (incidents.every(({ acknowledged }) => acknowledged !== undefined))
-    return `${incidents[0]?.acknowledged?.by} has already acknowledged this, so its reminders have stopped.`
+    return { text: `${incidents[0]?.acknowledged?.by} has already acknowledged this, so its reminders have stopped.` }
   const isCancellation = key.offer.order === 'cancel-restart'
-  if (isCancellation && !stages.includes('announced')) return 'It is too late to cancel the restart.'
+  if (isCancellation && !stages.includes('announced')) return { text: 'It is too late to cancel the restart.' }
   useKey(tx, key)
   for (const { id } of incidents) executeAcknowledge(tx, id, by, '')
-  if (isCancellation) return 'The restart has been cancelled for this outage, and its reminders have stopped.'
+  return { text: isCancellation ? CANCELLED : describeAcknowledgement(incidents, stages), hasActed: true }
+}
+
+function describeAcknowledgement(incidents: readonly Incident[], stages: readonly (string | undefined)[]): string {
   const summaries = formatShortList(incidents.map((incident) => `“${stripFinalPeriod(getAlertSummary(incident))}”`))
   const stopped = `Acknowledged. Reminders and escalation have stopped for ${summaries}.`
   if (stages.length === 0) return stopped

@@ -11,11 +11,11 @@ async function open(policy: Partial<AlertPolicy> = {}) {
   const bench = new AlertHarness({ policy: { channels, ...policy }, isLeader: () => role.isLeader })
   const waiting: Press[] = []
   const read = vi.fn(async () => ({ ok: true, presses: waiting.splice(0) }))
-  const answer = vi.fn(async () => ({ ok: true }) as const)
+  const answer = vi.fn(async (_text: string) => ({ ok: true }) as const)
   const chat = Object.assign(bench.channel('chat'), { presses: { minIntervalMs: MINUTE, read } })
   const getKey = () => chat.requests[0]?.buttons?.[0]?.key ?? ''
-  async function press(id: string, key = getKey()) {
-    waiting.push({ id, key, ageMs: 0, answer, confirmReceipt: async () => {} })
+  async function press(id: string, key = getKey(), ageMs = 0) {
+    waiting.push({ id, key, ageMs, answer, confirmReceipt: async () => {} })
     await bench.advance(MINUTE)
   }
   await bench.start()
@@ -55,12 +55,47 @@ test('a key is answered three times, and an unknown one never', async () => {
   expect(answer).toHaveBeenCalledTimes(3)
 })
 
-test('a key does not acknowledge the next incident of its alert', async () => {
-  const { bench, press, ring } = await open()
+test('a late press is told once to press again, and the press that acts is answered beyond the limit', async () => {
+  const { bench, answer, press, ring, getKey } = await open()
+  await ring()
+  for (const id of 'aabcd') await press(id, getKey(), 6 * MINUTE)
+  expect(bench.incident('HostDown').acknowledged).toBeUndefined()
+  for (const id of 'ef') await press(id)
+  expect(answer.mock.calls.map(([text]) => /Press again|Acknowledged/.exec(text)?.[0])).toEqual([
+    'Press again',
+    'Press again',
+    'Press again',
+    'Acknowledged',
+  ])
+})
+
+test('a channel is read for an hour after its last key has ended, and that key is known for a day', async () => {
+  const { bench, chat, read, answer, press, ring } = await open()
+  const countKeys = () => bench.store.transact((rows) => rows.listRecords('button')).value.length
+  await ring()
+  await bench.submitAlerts(alertUpdate('HostDown', { status: 'resolved' }))
+  await bench.advance(55 * MINUTE)
+  await press('a')
+  expect(answer).toHaveBeenCalledTimes(1)
+  await bench.advance(10 * MINUTE)
+  read.mockClear()
+  await bench.advance(22 * HOUR)
+  expect(read).not.toHaveBeenCalled()
+  await bench.submitAlerts(alertUpdate('HostDown', { startsMs: bench.wallMs }))
+  await bench.advance(MINUTE)
+  expect([chat.requests.at(-1)?.buttons?.length, countKeys()]).toEqual([1, 2])
+  await bench.advance(HOUR)
+  expect(countKeys()).toBe(1)
+})
+
+test('an ended key does not acknowledge the next incident of its alert, and is answered once', async () => {
+  const { bench, answer, press, ring } = await open()
   await ring()
   await bench.submitAlerts(alertUpdate('HostDown', { status: 'resolved' }))
   await bench.submitAlerts(alertUpdate('HostDown', { startsMs: bench.wallMs }))
-  await press('a')
+  await bench.advance(2 * HOUR)
+  for (const id of 'abc') await press(id)
+  expect(answer.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining('has ended')])
   const { status, acknowledged } = bench.incident('HostDown')
   expect([status, acknowledged]).toEqual(['firing', undefined])
 })

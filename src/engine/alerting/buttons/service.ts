@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { Incident } from '../../../core/alert-catalog/types.ts'
 import { isRinging, type ReportContent } from '../../../core/alerts/delivery/compose.ts'
-import { BUTTON_LABELS, type Offer } from '../../../core/buttons/keys.ts'
+import { BUTTON_LABELS, isListenedFor, type Offer } from '../../../core/buttons/keys.ts'
 import { chooseOffers, type OfferContext } from '../../../core/buttons/offers.ts'
 import { isUrgentRole } from '../../../core/problems/grouping/members.ts'
 import { BUTTON_KEY_BYTES, type Button, type PressReader } from '../../../ports/buttons.ts'
@@ -24,7 +24,7 @@ type ButtonServiceDeps = PressDeps & {
 
 const INSPECT_EVERY_MS = 30_000
 
-/** Gives messages their buttons, and listens on each channel for as long as it has a live key. */
+/** Gives messages their buttons, and listens on each channel until an hour after its last key has ended. */
 export class ButtonService {
   readonly #deps: ButtonServiceDeps
   readonly #presses: PressHandler
@@ -66,11 +66,12 @@ export class ButtonService {
 
   inspect(tx: AlertTransaction): false {
     if (!this.#mayHaveKeys) return false
-    const keys = pruneKeys(tx)
-    for (const key of keys) followPress(tx, key)
+    const keys = pruneKeys(tx).filter((key) => isListenedFor(key, tx.nowMs))
+    const live = keys.filter(({ endedMs }) => endedMs === undefined)
+    for (const key of live) followPress(tx, key)
     tx.afterCommit(() => {
       const { isLeader, closeSignal } = this.#deps
-      const hashes = new Set(keys.map(({ hash }) => hash))
+      const hashes = new Set(live.map(({ hash }) => hash))
       for (const hash of this.#plainKeys.keys()) if (!hashes.has(hash)) this.#plainKeys.delete(hash)
       this.#mayHaveKeys = keys.length > 0
       this.#listenOn(new Set(isLeader() && !closeSignal.aborted ? keys.map(({ channel }) => channel) : []))

@@ -57,6 +57,7 @@ test('a dead application is restarted once, although the owner presses twice and
   for (const { key } of phone.buttons) expect(shown).not.toContain(key)
   await wait(15)
   expect([requests(), phone.rings.length, ntfy.posts.at(-1).status]).toEqual([['reboot'], 1, 'resolved'])
+  await wait(60)
   const { reads } = phone
   await wait(1)
   expect(phone.reads).toBe(reads)
@@ -74,10 +75,12 @@ test('a press that is late, public or refused in a pause does nothing, even afte
   await order({ order: 'resume', target: '*' })(night)
   site.watchdog.kill()
   await wait(7)
-  expect(phone.answers).toEqual([expect.stringContaining('Anyone can read'), expect.stringContaining('is paused')])
+  expect(phone.answers).toEqual(
+    [/Press again/, /Anyone can read/, /is paused/].map((each) => expect.stringMatching(each)),
+  )
   expect(requests()).toEqual([])
   await press(RESTART)
-  expect(requests()).toEqual(['reboot'])
+  expect([requests(), phone.answers.slice(3)]).toEqual([['reboot'], [expect.stringContaining('is being restarted')]])
 })
 
 test.each([
