@@ -25,6 +25,7 @@ export function configuredClusters(configuration: Configuration): readonly Confi
     features: [
       ...withHaFeature(enabledFeatures(entry, usesApiShutdown(entry, configuration)), entry.endpoints.length > 1),
       ...applicationFeatures(entry, configuration),
+      ...buttonFeatures(configuration),
       ...hostUpdateFeatures(entry, configuration),
     ],
     ...(entry.ssh === undefined ? {} : { ssh: buildSshSettings(entry, entry.ssh, configuration) }),
@@ -70,6 +71,10 @@ function enabledFeatures(
 function applicationFeatures({ cluster }: ProxmoxConfiguration, { applications }: Configuration): ProxmoxFeature[] {
   const { guests } = toApplicationPolicy(applications, cluster)
   return [...guests.values()].some(({ mayRestart }) => mayRestart) ? ['app-restart'] : []
+}
+
+function buttonFeatures({ alerting }: Configuration): ProxmoxFeature[] {
+  return alerting.channels.some(({ buttons }) => buttons === 'repair') ? ['repair-buttons'] : []
 }
 
 function hostUpdateFeatures({ cluster }: ProxmoxConfiguration, { hosts, updates }: Configuration): ProxmoxFeature[] {

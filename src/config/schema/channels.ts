@@ -33,7 +33,7 @@ const buttonsKey = () =>
     .enum(['acknowledge', 'repair'])
     .optional()
     .describe(
-      'The buttons under a ring on ntfy or Telegram. `acknowledge` can end its reminders or cancel a restart. `repair` can also start, resume, restart or reset the guest that has failed. Default: none.',
+      'The buttons under a ring on ntfy or Telegram. `acknowledge` can end its reminders or cancel a restart. `repair` can also start, resume, restart or reset the guest that has failed, and requires VM.PowerMgmt. Default: none.',
     )
 
 const sendsKey = () =>

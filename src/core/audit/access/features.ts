@@ -14,6 +14,7 @@ export const PROXMOX_FEATURES = [
   'guest-watchdog',
   'guest-recover',
   'app-restart',
+  'repair-buttons',
   'node-watchdog',
   'power',
   'ceph-flags',
@@ -85,6 +86,10 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
   },
   'app-restart': {
     means: 'rebooting guests whose applications are down',
+    needs: [{ path: '/vms', anyOf: ['VM.PowerMgmt'], below: true }],
+  },
+  'repair-buttons': {
+    means: 'starting, resuming, restarting and resetting guests with the buttons of a ring',
     needs: [{ path: '/vms', anyOf: ['VM.PowerMgmt'], below: true }],
   },
   'node-watchdog': {
