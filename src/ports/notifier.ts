@@ -115,6 +115,18 @@ export interface Notifier {
 /** The settings parsed from a short URL such as `ntfy://host/topic`, or an error that does not include the URL. */
 export type ShortUrlParseResult<Settings> = Result<{ settings: Settings }>
 
+/** What the settings of a channel with buttons say about its presses. */
+export type ButtonFacts = {
+  /** The URL of the server to which a phone sends its press, if the owner chooses that server. */
+  readonly server?: string
+  /** The ID of the bot that receives the presses. A bot has only one reader. */
+  readonly bot?: string
+  /** Says why every remedy would be refused, and what to change. The other buttons work all the same. */
+  readonly remedyProblem?: string
+  /** Says what the remedies need from the server, if only a request can show whether they get it. */
+  readonly remedyCondition?: string
+}
+
 /** A driver for one type of notification channel. */
 export interface ChannelDriver<Settings = unknown> {
   readonly type: string
@@ -138,6 +150,8 @@ export interface ChannelDriver<Settings = unknown> {
   readonly canSendProblems?: true
   /** Set if the service has buttons. Returns what these settings lack for them, if anything, without any request. */
   findButtonProblem?(settings: Settings, mode: ButtonMode): string | undefined
+  /** Set if the service has buttons. It sends no request either. */
+  inspectButtons?(settings: Settings, mode: ButtonMode): ButtonFacts
   /** The schemes of the driver's short URLs, without the colon. The list is empty if there is no short form. */
   readonly schemes: readonly string[]
   fromUrl?(url: URL): ShortUrlParseResult<Settings>

@@ -1,12 +1,13 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { createConfiguredChannel, findButtonProblem } from '../../src/app/alerting/create-channels.ts'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
 import { NULL_CLI } from '../../src/cli/reference.ts'
 import { ChannelForm } from '../../src/cli/setup/channels/form.ts'
+import { toAndroidLink } from '../../src/cli/setup/channels/subscribe.ts'
 import { Dialogue } from '../../src/cli/setup/dialogue.ts'
 import { findConfigurationRisks } from '../../src/config/risks/risks.ts'
-import { isGeneratedTopic } from '../../src/drivers/channels/ntfy/driver.ts'
+import { generateTopic, isGeneratedTopic } from '../../src/drivers/channels/ntfy/driver.ts'
 import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
 import { NtfyEmulator } from '../../src/lab/servers/channels/ntfy.ts'
 import { TelegramEmulator } from '../support/emulators/channels/telegram.ts'
@@ -17,6 +18,15 @@ const SAVE: Exchange[] = [
   ['Quiet hours', ENTER],
   ['Save these changes', ENTER],
 ]
+
+const SUBSCRIBED: Exchange = ['How do you want to subscribe', 'done']
+const ADD_NOTHING = ['Discord webhook', 'Another channel', 'Heartbeat ping URL', 'test ring'].map(
+  (question): Exchange => [question, ENTER],
+)
+
+function writeChannels(site: SetupSite, channels: object[], ring = 'when-needed') {
+  writeFileSync(site.file, `${CONFIG}alerts: { ring: ${ring} }\nchannels: ${JSON.stringify(channels)}\n`)
+}
 
 async function serve(emulator) {
   const server = await ChannelServer.open(emulator)
@@ -37,7 +47,7 @@ async function openSite(ntfy = new NtfyEmulator()) {
       ...SAVE,
     ])
   const readSecret = (key: string) => readFileSync(site.written().channels[0][key].file, 'utf8').trim()
-  return { site, ntfy, press, add, readSecret }
+  return { site, host, ntfy, press, add, readSecret }
 }
 
 test.each([
@@ -45,7 +55,7 @@ test.each([
   ['ntfy://HOST/my-topic?scheme=http', 'url'],
 ])('for repairs, setup replaces the open topic of %s, and waits for a press from there', async (url, key) => {
   const { site, ntfy, press, add, readSecret } = await openSite()
-  const { output } = await add(url, ['Which buttons', 'repair'], press)
+  const { output } = await add(url, ['Which buttons', 'repair'], SUBSCRIBED, press)
   const { topic, actions } = ntfy.messages[1]
   expect(isGeneratedTopic(topic)).toBe(true)
   expect(readSecret(key)).toContain(topic)
@@ -54,9 +64,102 @@ test.each([
   expect(output).not.toContain(actions[0].body)
 })
 
+test('a new topic is shown as a QR code for each kind of phone, and rings only once the owner has subscribed', async () => {
+  const { host, ntfy, press, add, readSecret } = await openSite()
+  const subscribe = () => {
+    expect(ntfy.messages.map(({ topic }) => topic)).toEqual(['my-topic'])
+    return ENTER
+  }
+  const { output } = await add(
+    'http://HOST/my-topic',
+    ['Which buttons', 'repair'],
+    ['How do you want to subscribe', 'android'],
+    ['open the link', ENTER],
+    ['Another phone', 'iphone'],
+    ['copy the text', ENTER],
+    ['Another phone', subscribe],
+    press,
+  )
+  const topic = readSecret('topic')
+  expect(output).toContain(`\nntfy://${host}/${topic}?secure=false\n? Scan it`)
+  expect(output).toContain(`\n${topic}\n? Scan it`)
+  expect(ntfy.messages[1]).toMatchObject({ topic, priority: 5 })
+  expect(output).toMatch(/home network.*VPN.*Press "Test"/s)
+})
+
+test.each([
+  ['https://ntfy.sh', 'ntfy://ntfy.sh/topic'],
+  ['https://example.org:8443', 'ntfy://example.org:8443/topic'],
+  ['https://example.org/ntfy', undefined],
+])('the link that subscribes Android to a topic on %s is %s', (server, link) => {
+  expect(toAndroidLink(server, 'topic')).toBe(link)
+})
+
+test('setup reports an answer topic that would be refused, and replaces only that', async () => {
+  const { site, host, ntfy, press, readSecret } = await openSite()
+  const topic = generateTopic()
+  const channel = {
+    name: 'phone',
+    type: 'ntfy',
+    server: `http://${host}`,
+    topic,
+    answerTopic: 'mine',
+    buttons: 'repair',
+  }
+  writeChannels(site, [channel], 'critical')
+  const { output } = await site.setup('notifications', {}, [...ADD_NOTHING, ['Which buttons', ENTER], press, ...SAVE])
+  expect(output).toMatch(/buttons of phone would fail: its answerTopic.*Which buttons/s)
+  expect(isGeneratedTopic(readSecret('answerTopic'))).toBe(true)
+  expect(site.written().channels[0].topic).toBe(topic)
+  expect(ntfy.messages[0]).toMatchObject({ topic, priority: 4 })
+})
+
+test('setup gives no buttons to a second channel of one bot, and does not read that bot', async () => {
+  const site = await SetupSite.open()
+  const telegram = new TelegramEmulator()
+  const server = await serve(telegram)
+  const bot = { type: 'telegram', apiUrl: server.url, token: { file: site.secret(telegram.token) } }
+  writeChannels(site, [
+    { name: 'owner', ...bot, chats: 42, buttons: 'repair' },
+    { name: 'partner', ...bot, chats: 43 },
+  ])
+  const { output } = await site.setup('notifications', {}, [
+    ...ADD_NOTHING,
+    ['test ring', ENTER],
+    ['Which buttons should owner', ENTER],
+    ['Which buttons should partner', 'acknowledge'],
+    SAVE[0],
+  ])
+  expect(output).toContain('not set up: owner has buttons on the same bot')
+  expect(site.written().channels[1].buttons).toBeUndefined()
+  expect(server.requests).toEqual([])
+})
+
+test('with buttons that repair, setup grants VM.PowerMgmt, and `proxmox check` demands it', async () => {
+  const { site, press, host } = await openSite()
+  rmSync(site.file)
+  const declined = { restartGuests: false, resetHungVms: false, skip: 'notifications,power,ups,updates,pbs,page' }
+  await site.setup(undefined, { ...site.asRoot(), ...declined })
+  const check = async () => (await site.check()).features.find(({ feature }) => feature === 'repair-buttons')
+  expect(await check()).toMatchObject({ wanted: false, missing: [{ privilege: 'VM.PowerMgmt' }] })
+
+  const channelFile = site.secret(`http://${host}/${generateTopic()}`)
+  const options = { channelFile, channelType: 'ntfy', passwordFile: site.asRoot().passwordFile }
+  const { output } = await site.setup('notifications', options, [
+    ['Did your phone sound', ENTER],
+    ['Which buttons', 'repair'],
+    press,
+    ['Heartbeat ping URL', ENTER],
+    ...SAVE,
+    ['Administrator', ENTER],
+  ])
+  expect(output).toMatch(/Granted VM.PowerMgmt on \/vms/)
+  expect(await check()).toMatchObject({ wanted: true, missing: [] })
+})
+
 test('without a test press, the channel keeps the topic on which the phone has rung, and gets no buttons', async () => {
   const { site, add, readSecret } = await openSite()
-  const { output } = await add('http://HOST/my-topic', ['Which buttons', 'repair'], ['Press "Test"', ENTER])
+  const { output } = await add('http://HOST/my-topic', ['Which buttons', 'repair'], SUBSCRIBED, ['Press "Test"', ENTER])
   expect(output).toContain('The buttons were not set up')
   expect(Object.keys(site.written().channels[0])).toEqual(['name', 'type', 'server', 'topic'])
   expect(readSecret('topic')).toBe('my-topic')
@@ -80,8 +183,7 @@ test('a later setup adds buttons to an existing channel, keeps them on Enter, an
   const { site, press, add, readSecret } = await openSite()
   await add('http://HOST/my-topic', ['Which buttons', ENTER])
   const answer = async (...script: Exchange[]) => {
-    const addNothing = ['Discord webhook', 'Another channel', 'Heartbeat ping URL', 'test ring']
-    await site.setup('notifications', {}, [...addNothing.map((question) => [question, ENTER]), ...script])
+    await site.setup('notifications', {}, [...ADD_NOTHING, ...script])
     return site.written().channels[0].buttons
   }
   expect(await answer(['Which buttons', 'acknowledge'], press, ...SAVE)).toBe('acknowledge')

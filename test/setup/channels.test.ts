@@ -52,6 +52,12 @@ test('setup tests a channel with a ring, explains "Do Not Disturb", and rings ag
   expect(output).toMatch(/ntfy.*Do Not Disturb/)
 })
 
+test('with --ring critical, the test ring of setup has the priority of a critical alert', async () => {
+  const { site, options, listPriorities } = await openSite()
+  await site.setup('notifications', { ...options, ring: 'critical' }, [SOUNDED, NO_BUTTONS, ...FINISH])
+  expect(listPriorities()).toEqual([4])
+})
+
 test('a ring that cannot be sent is reported, and its channel is kept', async () => {
   const { site, server, options } = await openSite()
   const { output } = await site.setup('notifications', options, [
@@ -81,28 +87,34 @@ test('nothing rings with --yes or without a terminal, and a later setup offers t
   expect(listPriorities()).toEqual([2, 2, 5])
 })
 
-test('alerts test --ring rings a phone in quiet hours but no siren, and the other tests stay silent', async () => {
-  const { site, server, listPriorities } = await openSite()
-  const url = site.secret(`${server.url.replace('http', 'ntfy')}/lab?scheme=http`)
-  const channels = [
-    { name: 'phone', type: 'url', url: { file: url } },
-    { name: 'siren', type: 'command', command: ['/bin/sh', '-c', 'test "$WATCHDOG_ALERT_SEVERITY" = info'] },
-  ]
-  const alerts = { quietHours: { from: '00:00', to: '23:59' } }
-  writeFileSync(site.file, JSON.stringify({ ...site.written(), channels, alerts }))
-  const watchdog = await InProcess.start({ configurationFile: site.file }, new SystemClock())
-  onTestFinished(() => watchdog.stop())
-  const ask = (...args: string[]) => run(['alerts', ...args, '--state-directory', join(site.folder, 'state')])
+test.each([
+  ['when-needed', 5],
+  [undefined, 4],
+])(
+  'with ring: %s, alerts test --ring rings with priority %i in quiet hours but no siren, and the other tests stay silent',
+  async (ring, priority) => {
+    const { site, server, listPriorities } = await openSite()
+    const url = site.secret(`${server.url.replace('http', 'ntfy')}/lab?scheme=http`)
+    const channels = [
+      { name: 'phone', type: 'url', url: { file: url } },
+      { name: 'siren', type: 'command', command: ['/bin/sh', '-c', 'test "$WATCHDOG_ALERT_SEVERITY" = info'] },
+    ]
+    const alerts = { ring, quietHours: { from: '00:00', to: '23:59' } }
+    writeFileSync(site.file, JSON.stringify({ ...site.written(), channels, alerts }))
+    const watchdog = await InProcess.start({ configurationFile: site.file }, new SystemClock())
+    onTestFinished(() => watchdog.stop())
+    const ask = (...args: string[]) => run(['alerts', ...args, '--state-directory', join(site.folder, 'state')])
 
-  const { code, out } = await ask('test', '--ring')
-  expect(code, out).toBe(0)
-  expect(out).toMatch(/ring was sent through phone.*Disturb.*siren got the ordinary test/s)
-  expect((await ask('test')).out).not.toContain('ring')
-  await ask('drill')
-  expect(listPriorities().slice(0, 3)).toEqual([5, 2, 2])
-  await server.stop()
-  expect(await ask('test', '--ring')).toMatchObject({ code: 1, out: expect.not.stringContaining('ring was sent') })
-})
+    const { code, out } = await ask('test', '--ring')
+    expect(code, out).toBe(0)
+    expect(out).toMatch(/ring was sent through phone.*Disturb.*siren got the ordinary test/s)
+    expect((await ask('test')).out).not.toContain('ring')
+    await ask('drill')
+    expect(listPriorities().slice(0, 3)).toEqual([priority, 2, 2])
+    await server.stop()
+    expect(await ask('test', '--ring')).toMatchObject({ code: 1, out: expect.not.stringContaining('ring was sent') })
+  },
+)
 
 test('only the channels that feed a program get no test ring', () => {
   const drivers = Object.values(REGISTRIES.channels).filter(({ ringAdvice }) => ringAdvice === undefined)

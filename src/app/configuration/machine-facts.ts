@@ -3,7 +3,7 @@ import { isIP } from 'node:net'
 import { hostname, networkInterfaces, release } from 'node:os'
 import type { MachineFacts } from '../../config/risks/rule.ts'
 import { lacksSudo } from '../../io/process/in-path.ts'
-import { findButtonProblem } from '../alerting/create-channels.ts'
+import { findButtonProblem, inspectButtons } from '../alerting/create-channels.ts'
 import { localTimeZone } from '../alerting/local-time.ts'
 import { parseUrlSettings, validateChannelUrl } from '../alerting/url-notifier.ts'
 import { defaultGateway, defaultIpv6Gateway } from '../default-gateway.ts'
@@ -32,6 +32,7 @@ export function inspectMachine(): MachineFacts {
     revealSecrets: true,
     findUrlProblem: validateChannelUrl,
     findButtonProblem,
+    inspectButtons,
     parseUrlSettings,
   }
 }

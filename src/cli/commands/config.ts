@@ -73,7 +73,13 @@ async function checkConfig(cli: Cli, file: string | undefined, options: CheckOpt
   terminal.out(`${configuration.file ?? 'The environment configuration'} is valid: mode ${mode}, ${counts.join(', ')}.`)
   for (const { sentence } of warnings) terminal.out(`warning: ${sentence}`)
   for (const { code, sentence, remedy } of allRisks) terminal.out(`risk: ${sentence} ${remedy} [${code}]`)
-  for (const sentence of [...comparisonErrors, ...listTimeZoneNotes(configuration)]) terminal.out(`note: ${sentence}`)
+  const { listButtonNotes } = await import('../button-notes.ts')
+  const notes = [
+    ...comparisonErrors,
+    ...listTimeZoneNotes(configuration),
+    ...alerting.channels.flatMap(listButtonNotes),
+  ]
+  for (const sentence of notes) terminal.out(`note: ${sentence}`)
   return options.strict === true && allRisks.length + warnings.length > 0 ? 'configuration' : 'ok'
 }
 

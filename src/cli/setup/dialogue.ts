@@ -18,9 +18,9 @@ export type Choice<Value extends string = string> = {
 
 /**
  * The style of a printed message. The `copy` style is for text that the user will copy, so it is neither wrapped nor
- * decorated.
+ * decorated. The `qr-code` style draws the text as a QR code, and needs a terminal.
  */
-export type MessageStyle = 'title' | 'heading' | 'plain' | 'good' | 'warning' | 'error' | 'copy' | 'end'
+export type MessageStyle = 'title' | 'heading' | 'plain' | 'good' | 'warning' | 'error' | 'copy' | 'qr-code' | 'end'
 
 /** The interactive terminal prompts. Each method returns undefined if the user cancels. */
 export interface Prompts {

@@ -1,11 +1,10 @@
 import { hostname } from 'node:os'
 import { lookUpDriver, REGISTRIES } from '../../app/registry.ts'
-import { proposeSettings } from '../../app/setup/proposals.ts'
 import { formatList, stripFinalPeriod } from '../../core/format.ts'
 import { addChannel } from './channels/add.ts'
 import { offerButtons } from './channels/buttons.ts'
 import { addEntry } from './channels/entry.ts'
-import { offerTestRing, SEND_TIMEOUT_MS } from './channels/test-messages.ts'
+import { offerTestRing, SEND_TIMEOUT_MS, suggestRingingLater } from './channels/test-messages.ts'
 import { SetupAbortedError } from './dialogue.ts'
 import { chooseQuietHours } from './quiet-hours.ts'
 import { removeNamedEntry, replaceInList, requireConfigured } from './removal.ts'
@@ -18,7 +17,7 @@ const TRAILING_UUID_PATTERN = /\/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\/?$
 
 /** Adds a notification channel and a heartbeat monitor, tests each of them immediately, and asks for quiet hours. */
 export async function setUpNotifications(session: SetupSession): Promise<void> {
-  const { dialogue } = session
+  const { dialogue, draft } = session
   const { channels, heartbeats } = session.configuration().alerting
   const channelNames = channels.map(({ name }) => name)
   const names = [...channelNames, ...heartbeats.map(({ name }) => name)]
@@ -37,9 +36,10 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
   // A non-interactive run must provide a channel or a heartbeat, unless a channel is already configured. To set up
   // neither, a script must skip this step explicitly.
   const isOptional = channels.length > 0 || dialogue.has('heartbeatFile')
+  const earlier = { hadReport: draft.get(['report']) !== undefined, hadRing: draft.get(RING_PATH) !== undefined }
   const added = await addChannel(session, isOptional)
   const hasFirstChannel = channels.length === 0 && session.configuration().alerting.channels.length > 0
-  if (hasFirstChannel) proposeForFirstChannel(session)
+  if (hasFirstChannel) explainProposals(session, earlier)
   if (dialogue.canPrompt && !dialogue.has('heartbeatFile')) {
     const loneNode = findLoneNode(session)
     const danger =
@@ -57,11 +57,12 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
   await chooseQuietHours(session)
 }
 
-function proposeForFirstChannel(session: SetupSession): void {
-  const { dialogue, draft, localHostName } = session
-  const hadReport = draft.get(['report']) !== undefined
-  const hadRing = draft.get(RING_PATH) !== undefined
-  proposeSettings(draft, 'first-channel', { host: localHostName })
+/** Explains the settings that have come with the first channel. */
+function explainProposals(
+  session: SetupSession,
+  { hadReport, hadRing }: { hadReport: boolean; hadRing: boolean },
+): void {
+  const { dialogue } = session
   if (!hadReport)
     dialogue.print('plain', 'A report will be sent there every Sunday. To stop it, set report.weekly to false.')
   if (!hadRing)
@@ -79,7 +80,8 @@ export function applyRingOption({ draft }: SetupSession, ring: string): void {
 }
 
 /** Only an answer changes how an existing site rings. A refusal is written too, so that the offer is not repeated. */
-async function offerRingingWhenNeeded({ dialogue, draft }: SetupSession): Promise<void> {
+async function offerRingingWhenNeeded(session: SetupSession): Promise<void> {
+  const { dialogue, draft } = session
   if (!dialogue.isAttended || draft.get(RING_PATH) !== undefined) return
   dialogue.print(
     'plain',
@@ -87,6 +89,8 @@ async function offerRingingWhenNeeded({ dialogue, draft }: SetupSession): Promis
   )
   const isAccepted = await dialogue.confirm('Ring only when you are needed?', true)
   draft.set(RING_PATH, isAccepted ? 'when-needed' : 'critical')
+  // On ntfy, rings now have another priority than those that were tested so far.
+  if (isAccepted) suggestRingingLater(session)
 }
 
 /** Adds and tests a channel or heartbeat, and only then removes the one that it replaces. */

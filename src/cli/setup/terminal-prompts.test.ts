@@ -1,6 +1,7 @@
 import { PassThrough } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
 import { stripVTControlCharacters } from 'node:util'
+import { encode } from 'uqr'
 import { expect, test } from 'vitest'
 import { createTerminalPrompts } from './terminal-prompts.ts'
 
@@ -63,3 +64,18 @@ test.each([
   input.write('nas\r')
   expect(await next).toBe('nas')
 })
+
+test.each([true, false])(
+  'a QR code keeps its modules, and sets its own colours if the terminal has any (%s)',
+  (hasColours) => {
+    const link = `ntfy://ntfy.sh/watchdog-${'5a'.repeat(16)}`
+    const output = Object.assign(new PassThrough(), { hasColors: () => hasColours })
+    createTerminalPrompts(new PassThrough(), output).print('qr-code', link)
+    const lines = String(output.read()).split('\n').slice(1, -1)
+    expect(lines.filter((line) => line.includes('[38;5;231;48;5;16m'))).toHaveLength(hasColours ? 19 : 0)
+    const isDarkByRow = lines
+      .map((line) => [...stripVTControlCharacters(line).slice(3)])
+      .flatMap((cells) => [cells.map((cell) => ' ▄'.includes(cell)), cells.map((cell) => ' ▀'.includes(cell))])
+    expect(isDarkByRow.slice(0, -1)).toEqual(encode(link, { border: 2 }).data)
+  },
+)

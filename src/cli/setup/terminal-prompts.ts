@@ -6,6 +6,7 @@ import { formatList } from '../../core/format.ts'
 import { wrap } from '../../core/layout.ts'
 import { sanitizeForTerminal, sanitizeLine } from '../text/paint.ts'
 import type { Choice, MessageStyle, Prompts } from './dialogue.ts'
+import { drawQrCode } from './qr-code.ts'
 
 /** The width of the margin in which @clack/prompts draws a vertical line to the left of all text. */
 const GUTTER_WIDTH = 4
@@ -13,7 +14,7 @@ const GUTTER_WIDTH = 4
 /** Returns prompts for the terminal. All text is sanitized, because it can contain names from devices and servers. */
 export function createTerminalPrompts(
   input: Readable = process.stdin,
-  output: Writable & { columns?: number; rows?: number } = process.stderr,
+  output: Writable & { columns?: number; rows?: number; hasColors?: () => boolean } = process.stderr,
 ): Prompts {
   // Serial consoles and some container shells report a terminal size of zero.
   output.columns ||= 80
@@ -28,7 +29,7 @@ export function createTerminalPrompts(
   const awaitText = async (prompt: Promise<string | symbol | undefined>) =>
     awaitAnswer(prompt.then((text) => text ?? ''))
   const printers: Readonly<
-    Record<Exclude<MessageStyle, 'copy'>, (text: string, options: { output: typeof output }) => void>
+    Record<Exclude<MessageStyle, 'copy' | 'qr-code'>, (text: string, options: { output: typeof output }) => void>
   > = {
     title: clack.intro,
     heading: clack.log.step,
@@ -59,6 +60,7 @@ export function createTerminalPrompts(
     wait: (progress) => showProgress(input, output, progress),
     print(tone, text) {
       if (tone === 'copy') return void output.write(`\n${sanitizeForTerminal(text)}\n\n`)
+      if (tone === 'qr-code') return void output.write(`\n${drawQrCode(text, output.hasColors?.() === true)}\n`)
       const lines = text
         .split('\n')
         .map((line) => wrap(line, (output.columns ?? 0) - GUTTER_WIDTH, /^ */.exec(line)?.[0] ?? ''))

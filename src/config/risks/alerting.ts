@@ -1,6 +1,6 @@
 import { listChannelRisks } from '../../core/audit/notification-findings.ts'
 import type { AlertingTargets } from '../../core/audit/types.ts'
-import { formatTruncatedList, stripFinalPeriod } from '../../core/format.ts'
+import { formatList, formatTruncatedList, stripFinalPeriod } from '../../core/format.ts'
 import { createRisk } from '../../core/risk-catalog/risk.ts'
 import type { Configuration } from '../configuration.ts'
 import { URL_CHANNEL_TYPE } from '../schema/channels.ts'
@@ -61,6 +61,30 @@ export const missingButtonsRisk: RiskRule = ({ alerting }, { revealSecrets = fal
     const problem = findButtonProblem?.(channel)
     if (problem === undefined) return []
     return [createRisk('channel-buttons', `The channel ${channel.name} has no buttons: ${stripFinalPeriod(problem)}.`)]
+  })
+}
+
+export const refusedRemediesRisk: RiskRule = ({ alerting }, { revealSecrets = false, inspectButtons }) => {
+  if (!revealSecrets) return []
+  return alerting.channels.flatMap((channel) => {
+    const problem = inspectButtons?.(channel).remedyProblem
+    if (problem === undefined) return []
+    const remedy = '`proxmox-watchdog setup notifications` can do that for you.'
+    const sentence = `The buttons of the channel ${channel.name} cannot repair a guest: ${problem}.`
+    return [createRisk('channel-buttons', sentence, { cause: 'remedies', remedy })]
+  })
+}
+
+/** Each channel reads its own presses, and a bot ends the request of one reader when that of another arrives. */
+export const sharedBotRisk: RiskRule = ({ alerting }, { revealSecrets = false, inspectButtons }) => {
+  if (!revealSecrets) return []
+  const channelsByBot = Map.groupBy(alerting.channels, (channel) => inspectButtons?.(channel).bot)
+  return [...channelsByBot].flatMap(([bot, channels]) => {
+    if (bot === undefined || channels.length < 2) return []
+    const subjects = channels.map(({ name }) => name)
+    const sentence = `The channels ${formatList(subjects)} have buttons on the same bot. A bot has one reader, so their buttons would stop working at the first ring.`
+    const remedy = 'Give each channel its own bot, or list all the chats in one channel.'
+    return [createRisk('channel-buttons', sentence, { cause: 'shared-bot', subjects, remedy })]
   })
 }
 

@@ -1,4 +1,5 @@
 import type { Risk } from '../../core/risk-catalog/risk.ts'
+import type { ButtonFacts } from '../../ports/notifier.ts'
 import type { ChannelConfiguration } from '../alerting.ts'
 import type { Configuration } from '../configuration.ts'
 import type { Revealable } from '../secret.ts'
@@ -31,6 +32,8 @@ export type MachineFacts = {
   readonly findUrlProblem?: (url: Revealable) => string | undefined
   /** Says why a channel cannot have its buttons. It is only called if `revealSecrets` is set. */
   readonly findButtonProblem?: (channel: ChannelConfiguration) => string | undefined
+  /** Says how the presses of a channel travel. It is only called if `revealSecrets` is set. */
+  readonly inspectButtons?: (channel: ChannelConfiguration) => ButtonFacts
   /** Returns the settings encoded in a channel URL, or undefined if the URL is invalid. */
   readonly parseUrlSettings?: (url: Revealable) => unknown
 }

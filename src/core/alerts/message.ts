@@ -59,7 +59,7 @@ export type Message = {
   readonly planned?: boolean
   /** True if nobody has to act. The message then arrives without a sound or a mention, if its service can do that. */
   readonly isSilent?: boolean
-  /** Set for a new ring under `ring: when-needed`, and for the test ring. Reminders and edits do not have it. */
+  /** Set under `ring: when-needed` for a new ring and for the test ring. Reminders and edits do not have it. */
   readonly isNewRing?: true
   /** A short title, such as `pve3 is down`. It omits status and severity, which each channel shows in its own way. */
   readonly title: string

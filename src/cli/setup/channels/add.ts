@@ -1,4 +1,5 @@
 import { parseChannelUrl } from '../../../app/alerting/url-notifier.ts'
+import { proposeSettings } from '../../../app/setup/proposals.ts'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { stripFinalPeriod } from '../../../core/format.ts'
 import { type EmailSettings, emailDriver, toSmtpSettings } from '../../../drivers/channels/email/driver.ts'
@@ -55,7 +56,10 @@ async function addAndTest(session: SetupSession, answer: ChannelAnswer): Promise
   const { dialogue } = session
   const built = buildChannelEntry(session, answer)
   if (!built.ok) return built
+  const isFirst = session.configuration().alerting.channels.length === 0
   const name = addEntry(session, 'channels', built.name, built.entry)
+  // These settings come before the test, because they decide how loud a ring is.
+  if (isFirst) proposeSettings(session.draft, 'first-channel', { host: session.localHostName })
   const ringAdvice = await findRingAdvice(session, name)
   const outcome = await sendTestMessage(session, name, { ring: ringAdvice !== undefined })
   if (!outcome.ok) {

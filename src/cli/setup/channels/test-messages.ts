@@ -1,8 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 import { createConfiguredChannel } from '../../../app/alerting/create-channels.ts'
+import { toAlertPolicy } from '../../../config/alerting.ts'
 import { composeTestMessage, toTestRing } from '../../../core/alerts/delivery/compose.ts'
 import { stripFinalPeriod } from '../../../core/format.ts'
+import { markNewRing } from '../../../core/problems/posting/ring-modes.ts'
 import type { ChannelTestOptions } from '../../../ports/alerting.ts'
 import type { SendOutcome } from '../../../ports/notifier.ts'
 import type { SetupSession } from '../session.ts'
@@ -17,15 +19,19 @@ export async function sendTestMessage(
   name: string,
   { ring }: ChannelTestOptions = {},
 ): Promise<SendOutcome> {
-  const testMessage = buildTestMessage(session)
-  const message = ring ? toTestRing(testMessage) : testMessage
+  const message = ring ? buildTestRing(session) : buildTestMessage(session)
   const { notifier } = await openChannel(session, name)
   const outcome = await notifier.send({ message, isPlainText: false }, AbortSignal.timeout(SEND_TIMEOUT_MS))
   await notifier.close()
   return outcome
 }
 
-export function buildTestMessage(session: SetupSession) {
+export function buildTestRing(session: SetupSession) {
+  const policy = toAlertPolicy(session.configuration().alerting, [])
+  return markNewRing(policy, toTestRing(buildTestMessage(session)), true)
+}
+
+function buildTestMessage(session: SetupSession) {
   const sender = session.configuration().alerting.alerts.sender ?? hostname()
   return composeTestMessage('test', randomBytes(8).toString('hex'), { sender }, Date.now())
 }
@@ -95,6 +101,6 @@ async function ringAgain(session: SetupSession, name: string, advice: string): P
   suggestRingingLater(session)
 }
 
-function suggestRingingLater({ suggestedCommands }: SetupSession): void {
+export function suggestRingingLater({ suggestedCommands }: SetupSession): void {
   suggestedCommands.set('alerts test --ring', 'shows whether a failure would wake you')
 }

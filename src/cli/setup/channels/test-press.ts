@@ -3,21 +3,21 @@ import { setTimeout } from 'node:timers/promises'
 import type { Result } from '../../../core/result.ts'
 import { BUTTON_KEY_BYTES, type PressReader } from '../../../ports/buttons.ts'
 import type { SetupSession } from '../session.ts'
-import { buildTestMessage, openChannel, SEND_TIMEOUT_MS } from './test-messages.ts'
+import { buildTestRing, openChannel, SEND_TIMEOUT_MS } from './test-messages.ts'
 
-/** Sends a message with a button, and waits until the owner presses that or gives up. */
+/** Sends a ring with a button, and waits until the owner presses that or gives up. */
 export async function awaitTestPress(session: SetupSession, name: string): Promise<Result> {
   const { notifier } = await openChannel(session, name)
   try {
     const { presses } = notifier
     if (presses === undefined) return { ok: false, sentence: 'the channel cannot receive presses' }
     const key = randomBytes(BUTTON_KEY_BYTES).toString('hex')
-    const message = { ...buildTestMessage(session), title: 'Press the button to finish the setup' }
+    const message = { ...buildTestRing(session), title: 'Press the button to finish the setup' }
     const request = { message, isPlainText: false, buttons: [{ label: 'Test', key }] }
     const sent = await notifier.send(request, AbortSignal.timeout(SEND_TIMEOUT_MS))
     if (!sent.ok) return sent
     let readError: string | undefined
-    const pressed = await session.dialogue.waitFor('Press "Test" in the message on your phone', (signal) =>
+    const pressed = await session.dialogue.waitFor('Press "Test" in the ring on your phone', (signal) =>
       readUntilPressed(presses, key, signal, (sentence) => {
         readError = sentence
       }),

@@ -227,7 +227,7 @@ export function composeTestMessage(
 /** Makes a test message as loud as a critical alert. It remains a test, which Pushover does not repeat. */
 export function toTestRing(testMessage: Message): Message {
   const title = 'Test ring: no action is needed'
-  return { ...testMessage, status: 'firing', severity: 'critical', isNewRing: true, title }
+  return { ...testMessage, status: 'firing', severity: 'critical', title }
 }
 
 /** Reports whether a message rings if it is sent as a new post. */

@@ -3,7 +3,7 @@ import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import type { ButtonMode } from '../../../core/alerts/policy.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
-import type { ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
+import type { ButtonFacts, ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
 import type { InferSettings } from '../../../ports/settings.ts'
 import { serverUrlSchema, tryDecode } from '../addresses.ts'
 import { QUIET_HOURS_ADVICE } from '../ring-advice.ts'
@@ -29,7 +29,7 @@ export const schema = z
     answerTopic: topicSchema()
       .optional()
       .describe(
-        'A second, random topic, to which `buttons` post their presses. On a server that requires a login, run `ntfy access everyone TOPIC write-only` for it, and let the channel’s user read it.',
+        'A second, random topic, to which `buttons` post their presses. For `repair`, it must be protected by a login, or be `watchdog-` followed by 32 random hex digits. On a server that requires a login, run `ntfy access everyone TOPIC write-only` for it, and let the channel’s user read it.',
       ),
     clear: z
       .boolean()
@@ -96,6 +96,7 @@ export const ntfyDriver = {
   rate: { burst: 50, refillMs: 5000 },
   ringAdvice: `On Android, open the notification settings of ntfy, and let its high and max priorities override "Do Not Disturb". On an iPhone, turn on critical alerts in ntfy 1.8 or later, because nothing else passes the mute switch. A server of your own needs \`upstream-base-url\` to reach an iPhone in time. If the app has no critical alerts, leave the sound on, and allow ntfy in each Focus under Settings. ${QUIET_HOURS_ADVICE}`,
   findButtonProblem,
+  inspectButtons,
   schemes: ['ntfy'],
   fromUrl,
   listServers: ({ server }) => [server],
@@ -105,16 +106,32 @@ export const ntfyDriver = {
   },
 } satisfies ChannelDriver<NtfySettings>
 
+const RANDOM_TOPIC_FORM = '"watchdog-" followed by the output of "openssl rand -hex 16"'
+
+const hasLogin = ({ token, username }: NtfySettings) => token !== undefined || username !== undefined
+
 function findButtonProblem(settings: NtfySettings, mode: ButtonMode): string | undefined {
   if (settings.answerTopic === undefined) {
-    return 'buttons need a second, random topic; set answerTopic (answertopic in a URL), or run "setup notifications"'
+    return `buttons need a second, random topic; set answerTopic (answertopic in a URL) to ${RANDOM_TOPIC_FORM}, or run "setup notifications"`
   }
   const topic = tryRevealTopic(settings.topic)
   if (topic === undefined) return undefined
   if (topic === tryRevealTopic(settings.answerTopic)) return 'answerTopic must differ from topic; choose a random name'
-  const hasLogin = settings.token !== undefined || settings.username !== undefined
-  if (mode !== 'repair' || hasLogin || isGeneratedTopic(topic)) return undefined
+  if (mode !== 'repair' || hasLogin(settings) || isGeneratedTopic(topic)) return undefined
   return 'whoever can read the topic can press, so "buttons: repair" needs a protected topic with a login, or one that "setup notifications" has generated'
+}
+
+/** Predicts what `NtfyPressReader.checkPrivacy` will say about the answer topic when a remedy is pressed. */
+function inspectButtons(settings: NtfySettings, mode: ButtonMode): ButtonFacts {
+  const { server } = settings
+  const answerTopic = tryRevealTopic(settings.answerTopic)
+  if (mode !== 'repair' || answerTopic === undefined || isGeneratedTopic(answerTopic)) return { server }
+  if (hasLogin(settings))
+    return { server, remedyCondition: 'the server refuses to show its answerTopic without a login' }
+  return {
+    server,
+    remedyProblem: `its answerTopic has no login, and does not count as random; set it to ${RANDOM_TOPIC_FORM}`,
+  }
 }
 
 function fromUrl(url: URL): ShortUrlParseResult<NtfySettings> {

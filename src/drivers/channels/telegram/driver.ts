@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { InMemorySecret } from '../../../config/secret.ts'
+import { InMemorySecret, MissingSecretError } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
-import type { ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
+import type { ButtonFacts, ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
 import type { InferSettings } from '../../../ports/settings.ts'
 import { adviseAllowingApp } from '../ring-advice.ts'
 import { parseUrlOptions } from '../short-url.ts'
@@ -66,6 +66,7 @@ export const telegramDriver = {
   rate: { burst: 5, refillMs: 3000 },
   ringAdvice: `${adviseAllowingApp('Telegram')} The chat must not be muted, and the watchdog’s channel must not be \`silent\`.`,
   findButtonProblem,
+  inspectButtons,
   schemes: ['telegram'],
   fromUrl,
   listServers: ({ apiUrl }) => [apiUrl],
@@ -74,6 +75,16 @@ export const telegramDriver = {
     return new TelegramNotifier(name, settings)
   },
 } satisfies ChannelDriver<TelegramSettings>
+
+/** A token is the ID of its bot, a colon and the secret. */
+function inspectButtons({ token }: TelegramSettings): ButtonFacts {
+  try {
+    return { bot: /^\d+(?=:)/.exec(token.reveal())?.[0] }
+  } catch (error) {
+    if (error instanceof MissingSecretError) return {}
+    throw error
+  }
+}
 
 const URL_PARAMETER_ALIASES = { chats: 'chats', channels: 'chats', users: 'users', notification: 'notification' }
 const IGNORED_URL_PARAMETERS = ['preview', 'parsemode', 'title']

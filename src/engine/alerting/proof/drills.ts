@@ -3,6 +3,7 @@ import { composeTestMessage, toTestRing } from '../../../core/alerts/delivery/co
 import { retryBackoffMs } from '../../../core/alerts/delivery/outcome.ts'
 import { nextTimeOfDayMs } from '../../../core/alerts/routing/routing.ts'
 import { formatDurationText, formatList } from '../../../core/format.ts'
+import { markNewRing } from '../../../core/problems/posting/ring-modes.ts'
 import { DAY_MS, HOUR_MS } from '../../../core/time.ts'
 import type { ChannelTestOptions, ChannelTestResult, DrillReport } from '../../../ports/alerting.ts'
 import type { Clock } from '../../../ports/clock.ts'
@@ -114,7 +115,8 @@ export class DrillRunner {
     const message = this.#buildMessage('test')
     const advice = setup().policy.channels.find(({ name }) => name === channel)?.ringAdvice
     if (ring !== true || advice === undefined) return testMessageSender.sendToChannel(channel, message, 1)
-    const result = await testMessageSender.sendToChannel(channel, toTestRing(message), 1)
+    const testRing = markNewRing(setup().policy, toTestRing(message), true)
+    const result = await testMessageSender.sendToChannel(channel, testRing, 1)
     return result.ok ? { ...result, ring: { advice } } : result
   }
 
