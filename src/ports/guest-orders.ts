@@ -1,4 +1,5 @@
 import type { Remedy } from '../core/buttons/keys.ts'
+import type { RemedyPreview } from '../core/buttons/warnings.ts'
 import type { Hold } from '../core/codes.ts'
 import type { GuestOrder } from '../core/guests/orders.ts'
 import type { OrderResponse } from './updates.ts'
@@ -29,6 +30,8 @@ export type OrderGate = () => Hold | undefined
 /** Handles the orders that come from the buttons of a message. */
 export interface GuestRemedies {
   /** Decides from what is already known, without any request. */
-  mayOffer(remedy: Remedy): boolean
+  preview(remedy: Remedy): RemedyPreview
+  /** Reports whether all has been read that `run` cannot read for itself. That takes a while after a start. */
+  hasReadings(remedy: Remedy): boolean
   run(remedy: Remedy, by: string, commit: OrderGate): Promise<OrderResponse>
 }

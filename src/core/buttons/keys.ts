@@ -1,4 +1,5 @@
 import type { FollowUp } from '../alerts/delivery/events.ts'
+import type { Interruption } from '../guests/order-warnings.ts'
 import type { GuestRemedy } from '../guests/remedies.ts'
 import { isRecord } from '../json.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../time.ts'
@@ -12,7 +13,12 @@ export type RemedyTarget = {
   readonly node: string
   readonly identity: string
 }
-export type Remedy = { readonly order: GuestRemedy; readonly target: RemedyTarget }
+export type Remedy = {
+  readonly order: GuestRemedy
+  readonly target: RemedyTarget
+  /** What its message has said that it interrupts. A key that was stored by 0.9.0 has named nothing. */
+  readonly named?: readonly Interruption[]
+}
 
 /** An offer is the order behind a button. It lives for as long as one of its `incidents` fires. */
 export type Offer = { readonly incidents: readonly number[] } & (

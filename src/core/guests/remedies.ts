@@ -4,6 +4,7 @@ import { assessGuest } from '../assessment/assess.ts'
 import type { GuestFacts } from '../assessment/types.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
 import type { State } from '../state/types.ts'
+import type { OrderWarning } from './order-warnings.ts'
 import { findApplicableGuestOrder, type GuestOrder } from './orders.ts'
 import { isResetOffered } from './reset-order.ts'
 
@@ -25,8 +26,9 @@ export function chooseGuestRemedy(guest: GuestModel, facts: GuestFacts, state: S
   return condition === 'working' && isRestartDue ? 'restart' : undefined
 }
 
-export function findPauseWarning({ row }: GuestModel): string | undefined {
-  return row.status === 'paused' ? 'Someone may have paused this VM on purpose.' : undefined
+export function findPauseWarning({ row }: GuestModel): OrderWarning | undefined {
+  if (row.status !== 'paused') return undefined
+  return { code: 'paused-vm', sentence: 'Someone may have paused this VM on purpose.' }
 }
 
 export function findRestartStage(state: State, { source, labels }: Incident) {

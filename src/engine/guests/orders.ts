@@ -83,9 +83,9 @@ export class GuestOrderService implements GuestOrders {
   }
 
   /** Says why a guest is not ready to be started or resumed. */
-  findWarning(guest: GuestModel, model: ClusterModel): string | undefined {
+  findWarning(guest: GuestModel, model: ClusterModel): Hold | undefined {
     const readiness = this.#deps.getReadiness(model.cluster)
-    return readiness && (findUnreadiness(guest, model, readiness) ?? checkMounts(guest, model, readiness))?.sentence
+    return readiness && (findUnreadiness(guest, model, readiness) ?? checkMounts(guest, model, readiness))
   }
 
   async previewReset(request: GuestOrderRequest): Promise<GuestOrderPreview> {
@@ -172,13 +172,17 @@ export class GuestOrderService implements GuestOrders {
           guest,
           target,
           request: step.action,
-          warning: this.findWarning(guest, model),
+          warning: this.findWarning(guest, model)?.sentence,
         }
       : { hold: { code: 'token-lacks', sentence } }
   }
 }
 
-function describeMissingPrivilege(order: GuestOrder, guest: GuestModel, permissions: Permissions): string | undefined {
+export function describeMissingPrivilege(
+  order: GuestOrder,
+  guest: GuestModel,
+  permissions: Permissions,
+): string | undefined {
   const describe = (privilege: string, command: string) =>
     `The watchdog’s API token lacks the privilege ${privilege}. Grant it, or run ${command} on ${guest.node}.`
   if (guest.ha?.state === 'error') {

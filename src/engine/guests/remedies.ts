@@ -1,19 +1,30 @@
 import { listActiveHolds } from '../../core/actions/holds.ts'
 import type { Remedy } from '../../core/buttons/keys.ts'
 import { toIdentity } from '../../core/buttons/offers.ts'
+import { findUnnamedWarning, previewRemedy, type RemedyPreview, withholdRemedy } from '../../core/buttons/warnings.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { formatGuestName } from '../../core/format.ts'
+import { isHalted, stalledMs } from '../../core/guests/activity.ts'
+import { checkPrivilege } from '../../core/guests/applications/restart-evidence.ts'
+import type { OrderWarning } from '../../core/guests/order-warnings.ts'
 import { findPauseWarning, type GuestRemedy } from '../../core/guests/remedies.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
+import { MINUTE_MS } from '../../core/time.ts'
 import type { GuestRemedies, OrderGate } from '../../ports/guest-orders.ts'
 import type { OrderResponse } from '../../ports/updates.ts'
 import type { GuestMonitor } from './monitor.ts'
-import type { GuestOrderService } from './orders.ts'
+import { describeMissingPrivilege, type GuestOrderService } from './orders.ts'
 
 const refuse = (code: string, sentence: string) => failure(code, `Nothing was done. ${sentence}`)
 const REPLACED = refuse('replaced', 'The guest has been changed, replaced or removed since this message was sent.')
 
-/** Sends the page's orders for a phone. A phone has no dialog, so whatever the page would warn of refuses them. */
+type CheckedRemedy = {
+  readonly monitor: GuestMonitor
+  readonly guest: GuestModel
+  readonly warnings: readonly OrderWarning[]
+}
+
+/** Sends the page's orders for a phone. Whatever the page would warn of refuses them, unless their message has named it. */
 export class GuestRemedyService implements GuestRemedies {
   readonly #orders: GuestOrderService
   readonly #getMonitor: (cluster: string) => GuestMonitor | undefined
@@ -23,8 +34,10 @@ export class GuestRemedyService implements GuestRemedies {
     this.#getMonitor = getMonitor
   }
 
-  mayOffer(remedy: Remedy): boolean {
-    return this.#check(remedy).ok
+  preview(remedy: Remedy): RemedyPreview {
+    const checked = this.#check(remedy)
+    if (!checked.ok) return withholdRemedy(checked.code)
+    return lacksPrivilege(remedy.order, checked) ? withholdRemedy('privilege') : previewRemedy(checked.warnings)
   }
 
   async run(remedy: Remedy, by: string, commit: OrderGate): Promise<OrderResponse> {
@@ -32,6 +45,10 @@ export class GuestRemedyService implements GuestRemedies {
     await this.#getMonitor(target.cluster)?.deps.watch.refresh(['resources'])
     const checked = this.#check(remedy)
     if (!checked.ok) return checked
+    // The order reads the guest again before it calls the gate, which then judges all warnings.
+    const known = checked.warnings.filter(({ code }) => code !== 'unread')
+    const refusal = refuseUnnamed(remedy, known)
+    if (refusal !== undefined) return refusal
     const { monitor, guest } = checked
     const { watch, clock, signal } = monitor.deps
     // The model's copy of the configuration can be minutes old.
@@ -41,14 +58,26 @@ export class GuestRemedyService implements GuestRemedies {
     if (toIdentity({ ...config, configuredName: config.name }) !== target.identity) return REPLACED
     const gate: OrderGate = () => {
       const last = this.#check(remedy)
-      return last.ok ? commit() : last
+      return last.ok ? (refuseUnnamed(remedy, last.warnings) ?? commit()) : last
     }
     if (order === 'restart') return monitor.restarts.runOrder(guest, by, gate)
     if (order === 'reset') return monitor.orderReset(guest, by, gate)
     return this.#orders.run(order, { ...target, by }, gate)
   }
 
-  #check({ order, target }: Remedy): Result<{ monitor: GuestMonitor; guest: GuestModel }, CodedFailure> {
+  hasReadings({ order, target }: Remedy): boolean {
+    const monitor = this.#getMonitor(target.cluster)
+    const model = monitor?.deps.model()
+    if (monitor === undefined || !model?.trusted) return false
+    const guest = model.guests.find(({ id }) => id === target.guest)
+    if (guest === undefined || order === 'restart') return true
+    if (order !== 'reset') return this.#orders.findWarning(guest, model)?.code !== 'unread'
+    // A VM is reset only after a minute without a sign of life.
+    const watched = monitor.guestStates.getState(guest.id)
+    return isHalted(watched) || stalledMs(watched, monitor.deps.clock.now()) >= MINUTE_MS
+  }
+
+  #check({ order, target }: Remedy): Result<CheckedRemedy, CodedFailure> {
     const { cluster } = target
     const monitor = this.#getMonitor(cluster)
     if (monitor === undefined) return refuse('no-such-cluster', `Cluster ${cluster} is not being monitored.`)
@@ -62,14 +91,28 @@ export class GuestRemedyService implements GuestRemedies {
     if (hold !== undefined) return refuse(hold.code, hold.sentence)
     if (order === 'restart' && monitor.restarts.isAnswering(guest))
       return refuse('recovered', 'The guest’s applications answer again.')
-    const warning = this.#findWarning(order, guest, monitor)
-    if (warning !== undefined) return refuse('warning', `${warning} To go ahead anyway, use the watchdog’s page.`)
-    return { ok: true, monitor, guest }
+    return { ok: true, monitor, guest, warnings: this.#listWarnings(order, guest, monitor) }
   }
 
-  #findWarning(order: GuestRemedy, guest: GuestModel, monitor: GuestMonitor): string | undefined {
-    if (order === 'reset') return undefined
-    if (order === 'restart') return monitor.restarts.listWarnings(guest)[0]
-    return findPauseWarning(guest) ?? this.#orders.findWarning(guest, monitor.deps.model())
+  #listWarnings(order: GuestRemedy, guest: GuestModel, monitor: GuestMonitor): readonly OrderWarning[] {
+    if (order === 'reset') return []
+    if (order === 'restart') return monitor.restarts.listWarnings(guest)
+    const warnings = [findPauseWarning(guest), this.#orders.findWarning(guest, monitor.deps.model())]
+    return warnings.filter((warning) => warning !== undefined)
   }
+}
+
+function refuseUnnamed({ named = [] }: Remedy, warnings: readonly OrderWarning[]): CodedFailure | undefined {
+  const warning = findUnnamedWarning(warnings, named)
+  if (warning === undefined) return undefined
+  const advice = warning.code === 'unread' ? 'Press again in a minute.' : 'To go ahead anyway, use the watchdog’s page.'
+  return refuse('warning', `${warning.sentence} ${advice}`)
+}
+
+/** This goes by the last reading. A press reads the privileges again. */
+function lacksPrivilege(order: GuestRemedy, { monitor, guest }: CheckedRemedy): boolean {
+  const { privileges } = monitor.deps.applications.facts()
+  if (privileges === undefined) return false
+  if (order === 'restart' || order === 'reset') return checkPrivilege(guest, { privileges }) !== undefined
+  return describeMissingPrivilege(order, guest, privileges) !== undefined
 }

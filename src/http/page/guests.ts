@@ -133,7 +133,7 @@ export async function previewGuestAction(daemon: Daemon, action: Omit<GuestActio
   const effect = isStart ? 'will be started' : 'will be resumed'
   return {
     will: [`${formatGuestName(guest)} ${effect} on ${guest.node}.`],
-    against: [findPauseWarning(guest), warning].filter((text) => text !== undefined),
+    against: [findPauseWarning(guest)?.sentence, warning].filter((text) => text !== undefined),
     refused,
     facts: [guest.name, guest.node, guest.row.status],
   }

@@ -6,13 +6,14 @@ import { CONSOLE_TASKS } from '../../cluster/tasks.ts'
 import type { Hold } from '../../codes.ts'
 import { describeService, getDependencies, isAt, listLostServices } from '../../dependencies/queries.ts'
 import { formatGuestName, formatShortList } from '../../format.ts'
-import type { RestartEvidence } from '../../state/features/applications.ts'
+import type { Application, RestartEvidence } from '../../state/features/applications.ts'
 import { getEffectiveMode } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import type { Instant } from '../../time.ts'
+import type { Interruption, OrderWarning } from '../order-warnings.ts'
 import { findClusterResetBlocker } from '../recover.ts'
 import { findExcuse, type Surroundings } from './excuses.ts'
-import { listWatched, wasUnavailableInThisRun } from './health.ts'
+import { isOnlyLooping, listWatched, wasUnavailableInThisRun } from './health.ts'
 import { formatApplication } from './ports.ts'
 import {
   checkOwnGuest,
@@ -24,6 +25,9 @@ import {
 } from './restart-evidence.ts'
 
 // An operator may order a restart. This file says what refuses that order, and what only earns a warning.
+
+const NAME_SERVER: Interruption = { id: 'name-server', title: 'the name server' }
+const NAME_SERVER_TAG = /^provides-name-server(?:\.|$)/i
 
 export function findOrderHold(state: State, target: HoldTarget, now: Instant): Hold | undefined {
   return listActiveHolds(state, 'guest-order', target, now)[0]
@@ -47,35 +51,84 @@ export function checkConsole({ task }: GuestModel): Hold | undefined {
   return { code: 'task', sentence: 'Its console is open in Proxmox. Close that first.' }
 }
 
-export function listOrderWarnings(watched: WatchedGuest, surroundings: Surroundings): string[] {
-  const { guest, observations } = watched
-  const applications = listWatched(watched)
-  const unavailable = applications.filter(({ id }) => wasUnavailableInThisRun(watched, id)).map(formatApplication)
-  const answering = applications
-    .filter(({ id }) => observations.health[id]?.reply.outcome === 'answered')
-    .map(formatApplication)
-  const dependants = listDependants(guest, surroundings)
-  const { guestHost } = surroundings.toHoldTarget(guest)
-  const hasPendingChanges = observations.network?.hasPendingChanges
+export function listOrderWarnings(watched: WatchedGuest, surroundings: Surroundings): OrderWarning[] {
   return [
-    hasPendingChanges && 'The restart will apply the pending changes of the guest’s configuration.',
-    hasPendingChanges === undefined && 'It is not known whether the restart will apply pending changes.',
-    unavailable.length > 0 &&
-      `An upgrade may be running, because there was a 503 from ${formatShortList(unavailable)}.`,
-    dependants.length > 0 && `The restart will interrupt what depends on the guest: ${formatShortList(dependants)}.`,
-    checkProviderTag(guest)?.sentence,
-    guestHost && `The guest is also the host ${guestHost}, whose recovery may take the restart for a failure.`,
-    answering.length > 0 && `The restart will interrupt what still answers: ${formatShortList(answering)}.`,
-    getEffectiveMode(surroundings.state) === 'dry-run' &&
-      'Dry-run mode only blocks automatic actions. If you confirm, the guest will really be restarted.',
-  ].filter((warning) => typeof warning === 'string')
+    warnOfPendingChanges(watched),
+    warnOfUpgrade(watched),
+    warnOfDependants(watched, surroundings),
+    warnOfProviderTag(watched),
+    warnOfHost(watched, surroundings),
+    warnOfAnswering(watched),
+    warnOfDryRun(surroundings),
+  ].filter((warning) => warning !== undefined)
+}
+
+function warnOfPendingChanges({ observations }: WatchedGuest): OrderWarning | undefined {
+  const hasPendingChanges = observations.network?.hasPendingChanges
+  if (hasPendingChanges === undefined)
+    return { code: 'unread', sentence: 'It is not known whether the restart will apply pending changes.' }
+  const sentence = 'The restart will apply the pending changes of the guest’s configuration.'
+  return hasPendingChanges ? { code: 'pending-changes', sentence } : undefined
+}
+
+function warnOfUpgrade(watched: WatchedGuest): OrderWarning | undefined {
+  const unavailable = listWatched(watched).filter(({ id }) => wasUnavailableInThisRun(watched, id))
+  if (unavailable.length === 0) return undefined
+  const titles = formatShortList(unavailable.map(formatApplication))
+  return { code: 'upgrade', sentence: `An upgrade may be running, because there was a 503 from ${titles}.` }
 }
 
 /** Names the services that stop with a guest, and the running guests on its storages. */
-function listDependants({ id }: GuestModel, { state, model: { cluster, guests } }: Surroundings): string[] {
-  const lost = listLostServices(getDependencies(state), (provider) => isAt(provider, { cluster, guest: id }))
+function warnOfDependants(watched: WatchedGuest, { state, model }: Surroundings): OrderWarning | undefined {
+  const { cluster, guests } = model
+  const lost = listLostServices(getDependencies(state), (each) => isAt(each, { cluster, guest: watched.guest.id }))
   const services = [...lost.keys()]
+  if (services.length === 0) return undefined
   const storages = services.filter((each) => each.kind === 'storage' && each.cluster === cluster)
   const users = guests.filter(({ running, needs }) => running && storages.some(({ name }) => needs?.includes(name)))
-  return [...services.map(describeService), ...users.map(formatGuestName)]
+  const dependants = formatShortList([...services.map(describeService), ...users.map(formatGuestName)])
+  const sentence = `The restart will interrupt what depends on the guest: ${dependants}.`
+  const isOnlyNameServer = services.every(({ kind }) => kind === 'name-server')
+  return isOnlyNameServer ? toNameServerWarning(watched, sentence) : { code: 'needed', sentence }
+}
+
+function warnOfProviderTag(watched: WatchedGuest): OrderWarning | undefined {
+  const { guest } = watched
+  const otherNeed = checkProviderTag({ ...guest, tags: guest.tags.filter((tag) => !NAME_SERVER_TAG.test(tag)) })
+  if (otherNeed !== undefined) return otherNeed
+  const need = checkProviderTag(guest)
+  return need && toNameServerWarning(watched, need.sentence)
+}
+
+function toNameServerWarning(_watched: WatchedGuest, sentence: string): OrderWarning {
+  return { code: 'name-server', sentence, subjects: [NAME_SERVER] }
+}
+
+function warnOfHost({ guest }: WatchedGuest, { toHoldTarget }: Surroundings): OrderWarning | undefined {
+  const { guestHost } = toHoldTarget(guest)
+  if (guestHost === undefined) return undefined
+  const sentence = `The guest is also the host ${guestHost}, whose recovery may take the restart for a failure.`
+  return { code: 'host', sentence }
+}
+
+function warnOfAnswering(watched: WatchedGuest): OrderWarning | undefined {
+  const answering = listWatched(watched).filter(
+    ({ id }) => watched.observations.health[id]?.reply.outcome === 'answered',
+  )
+  if (answering.length === 0) return undefined
+  return {
+    code: 'answering',
+    sentence: `The restart will interrupt what still answers: ${formatShortList(answering.map(formatApplication))}.`,
+    // An application in a restart loop answers now and then, and is what the restart is for.
+    subjects: answering.filter(({ id }) => !isOnlyLooping(watched, id)).map(toInterruption),
+  }
+}
+
+function toInterruption(application: Application): Interruption {
+  return { id: `application/${application.id}`, title: application.name ?? formatApplication(application) }
+}
+
+function warnOfDryRun({ state }: Surroundings): OrderWarning | undefined {
+  const sentence = 'Dry-run mode only blocks automatic actions. If you confirm, the guest will really be restarted.'
+  return getEffectiveMode(state) === 'dry-run' ? { code: 'dry-run', sentence } : undefined
 }

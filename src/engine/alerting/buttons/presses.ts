@@ -5,24 +5,32 @@ import { isNewPress, isTooLate, type KeyRecord, mayAnswer, type Remedy } from '.
 import type { Hold } from '../../../core/codes.ts'
 import { formatShortList, stripFinalPeriod } from '../../../core/format.ts'
 import { findRestartStage } from '../../../core/guests/remedies.ts'
+import { elapsedMs, type Instant, MINUTE_MS } from '../../../core/time.ts'
 import type { Press, PressReader } from '../../../ports/buttons.ts'
+import type { Clock } from '../../../ports/clock.ts'
 import type { AlertingSetup, AlertPathDeps } from '../deps.ts'
 import { executeAcknowledge } from '../operator-commands.ts'
 import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from '../transaction-runner.ts'
 import { findKey, findLiveKey, hashKey, isLive, listFiring, saveKey, useKey } from './keys.ts'
 
 export type PressDeps = Pick<AlertPathDeps, 'log' | 'remedies'> & {
+  readonly clock: Clock
   readonly transactions: TransactionRunner
   readonly setup: () => AlertingSetup
   readonly isLeader: () => boolean
   readonly closeSignal: AbortSignal
 }
 
+/** For this long after a start, a remedy waits for what has not been read yet. */
+const STARTUP_MS = 3 * MINUTE_MS
+const STARTUP_POLL_MS = 2_000
+
 const ALREADY_USED = 'This button has already been used, so nothing more was done.'
 const NOT_SAVED = 'Nothing was done, because the watchdog cannot save its state. Check its disk.'
 const ENDED = 'Nothing was done, because the alert has ended. If there is a newer message, use its buttons.'
 const TOO_LATE = 'Nothing was done, because your press reached the watchdog more than five minutes late. Press again.'
 const CANCELLED = 'The restart has been cancelled for this outage, and its reminders have stopped.'
+const STOPPING = 'The watchdog is stopping.'
 const NOT_ALLOWED = 'Nothing was done, because this channel may no longer order repairs.'
 
 /** `key` is as it was before the press. `refusal` is set if the press cannot act, whatever its order is. */
@@ -35,9 +43,11 @@ type Answer = { readonly text: string; readonly hasActed?: boolean }
 export class PressHandler {
   readonly #deps: PressDeps
   readonly #busyGuests = new Set<string>()
+  readonly #startedAt: Instant
 
   constructor(deps: PressDeps) {
     this.#deps = deps
+    this.#startedAt = deps.clock.now()
   }
 
   async handle(channel: string, reader: PressReader, press: Press): Promise<void> {
@@ -66,6 +76,8 @@ export class PressHandler {
     if (this.#busyGuests.has(guest)) return { text: 'An earlier press for this guest is still being carried out.' }
     this.#busyGuests.add(guest)
     try {
+      await this.#awaitReadings(offer)
+      if (this.#deps.closeSignal.aborted) return { text: STOPPING }
       const privacy = await reader.checkPrivacy(this.#deps.closeSignal)
       return privacy.ok ? await this.#repair(key, offer, by) : { text: `Nothing was done. ${privacy.sentence}` }
     } finally {
@@ -73,11 +85,19 @@ export class PressHandler {
     }
   }
 
+  async #awaitReadings(remedy: Remedy): Promise<void> {
+    const { clock, closeSignal, remedies } = this.#deps
+    while (!closeSignal.aborted && elapsedMs(this.#startedAt, clock.now()) < STARTUP_MS) {
+      if (remedies?.()?.hasReadings(remedy)) return
+      await clock.sleep(STARTUP_POLL_MS, closeSignal)
+    }
+  }
+
   async #repair(key: KeyRecord, remedy: Remedy, by: string): Promise<Answer> {
     const { transactions, remedies, closeSignal } = this.#deps
     let hasActed = false
     const commit = (): Hold | undefined => {
-      if (closeSignal.aborted) return { code: 'stopping', sentence: 'The watchdog is stopping.' }
+      if (closeSignal.aborted) return { code: 'stopping', sentence: STOPPING }
       const result = transactions.run((tx) => commitRemedy(tx, key, by))
       const sentence = result.ok ? result.value : NOT_SAVED
       hasActed = sentence === undefined

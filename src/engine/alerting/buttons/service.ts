@@ -1,12 +1,15 @@
 import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
+import { isCriticalOrWorse } from '../../../core/alert-catalog/severity.ts'
 import type { Incident } from '../../../core/alert-catalog/types.ts'
 import { isRinging, type ReportContent } from '../../../core/alerts/delivery/compose.ts'
 import { BUTTON_LABELS, isListenedFor, type Offer } from '../../../core/buttons/keys.ts'
 import { chooseOffers, type OfferContext } from '../../../core/buttons/offers.ts'
+import { describeRemedy } from '../../../core/buttons/wording.ts'
 import { isUrgentRole } from '../../../core/problems/grouping/members.ts'
-import { BUTTON_KEY_BYTES, type Button, type PressReader } from '../../../ports/buttons.ts'
-import type { Clock } from '../../../ports/clock.ts'
+import { getChannelRecord } from '../../../core/problems/grouping/record.ts'
+import { BUTTON_KEY_BYTES, type PressReader } from '../../../ports/buttons.ts'
+import type { MessageWithButtons } from '../delivery/channel-worker.ts'
 import type { OutgoingMessage } from '../delivery/prepare.ts'
 import { listReceivers } from '../problems/messages.ts'
 import { getProblemRecord } from '../problems/records.ts'
@@ -17,7 +20,6 @@ import { PressListener } from './listener.ts'
 import { type PressDeps, PressHandler } from './presses.ts'
 
 type ButtonServiceDeps = PressDeps & {
-  readonly clock: Clock
   readonly wakeDispatcher: () => void
   readonly sendNotice: (channel: string, content: ReportContent) => void
 }
@@ -49,18 +51,19 @@ export class ButtonService {
     return listener?.reader === this.#findReader(channel) ? listener?.failure : undefined
   }
 
-  /** Returns the buttons of a message, whose keys are then stored. Whatever goes wrong, the message leaves without them. */
-  issue(channel: string, outgoing: OutgoingMessage): readonly Button[] {
+  /** Adds the buttons to a message, and stores their keys. Whatever goes wrong, the message leaves without them. */
+  issue(channel: string, outgoing: OutgoingMessage): MessageWithButtons {
+    const unchanged = { message: outgoing.message }
     const { transactions, isLeader, setup } = this.#deps
-    if (this.#findReader(channel) === undefined || !isLeader() || this.getFailure(channel)?.isFinal) return []
+    if (this.#findReader(channel) === undefined || !isLeader() || this.getFailure(channel)?.isFinal) return unchanged
     const isWithdrawal = outgoing.update === true && setup().getEditSupport(channel) !== true
-    if (isWithdrawal || outgoing.message.status === 'resolved') return []
+    if (isWithdrawal || outgoing.message.status === 'resolved') return unchanged
     try {
       const result = transactions.run((tx) => this.#issue(tx, channel, outgoing))
-      return result.ok ? result.value : []
+      return result.ok ? result.value : unchanged
     } catch (error) {
       this.#reportInternalError(channel, error)
-      return []
+      return unchanged
     }
   }
 
@@ -79,26 +82,28 @@ export class ButtonService {
     return false
   }
 
-  #issue(tx: AlertTransaction, channel: string, outgoing: OutgoingMessage): readonly Button[] {
+  #issue(tx: AlertTransaction, channel: string, outgoing: OutgoingMessage): MessageWithButtons {
     const isRing = isRinging(outgoing.message) && outgoing.update !== true
-    const mayRepair = tx.setup.channel(channel)?.buttons === 'repair'
+    const remedies = tx.setup.channel(channel)?.buttons === 'repair' ? this.#deps.remedies?.() : undefined
     const keys = listKeys(tx)
-    const offers = chooseOffers({
+    const { offers, remedy } = chooseOffers({
       ...{ channel, isRing, keys },
       ...loadSubjects(tx, channel, outgoing),
       site: tx.setup.site?.(),
       isEdit: outgoing.edit !== undefined,
-      mayOffer: (remedy) => mayRepair && this.#deps.remedies?.()?.mayOffer(remedy) === true,
+      hasRung: hasRung(tx, channel, outgoing),
+      preview: (offer) => remedies?.preview(offer) ?? { isOffered: false },
     })
     // A new ring must not inherit a key that has spent some of its answers.
     const reusable = keys.filter(
       (key) => key.channel === channel && key.usedMs === undefined && (!isRing || key.pressIds.length === 0),
     )
-    return offers.map((offer) => {
+    const buttons = offers.map((offer) => {
       const earlier = reusable.findLast((key) => isDeepStrictEqual(key.offer, offer))
       const key = (earlier && this.#plainKeys.get(earlier.hash)) ?? this.#makeKey(tx, channel, offer)
       return { label: BUTTON_LABELS[offer.order], key }
     })
+    return { message: describeRemedy(outgoing.message, remedy), ...(buttons.length > 0 && { buttons }) }
   }
 
   #makeKey(tx: AlertTransaction, channel: string, offer: Offer): string {
@@ -152,6 +157,13 @@ export class ButtonService {
     const details = error instanceof Error ? error.stack : String(error)
     this.#deps.log('error', `Internal error in the buttons of ${channel}: ${details}`)
   }
+}
+
+/** `ring: critical` stores no reasons for its rings, so the severity of the last post counts too. */
+function hasRung(tx: AlertTransaction, channel: string, { problem }: OutgoingMessage): boolean {
+  const record = problem && getProblemRecord(tx, problem.key)
+  const { rings = [], severity = 'info' } = (record && getChannelRecord(record, channel)) ?? {}
+  return rings.length > 0 || isCriticalOrWorse(severity)
 }
 
 /** The message about a problem names only one incident. A button must not cover those that its channel does not get. */

@@ -11,7 +11,6 @@ import type { ChannelPolicy } from '../../../core/alerts/policy.ts'
 import { formatDurationText } from '../../../core/format.ts'
 import { countNetworkFaults } from '../../../core/queries/network-faults.ts'
 import { HOUR_MS } from '../../../core/time.ts'
-import type { Button } from '../../../ports/buttons.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Notifier, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import type { AlertingObservation } from '../deps.ts'
@@ -23,9 +22,11 @@ import { Outbox } from './outbox.ts'
 import type { OtherDeliveryPaths, OutgoingMessage } from './prepare.ts'
 import { AlertResender, type AlertResenderDeps } from './resender.ts'
 
+export type MessageWithButtons = Pick<SendRequest, 'message' | 'buttons'>
+
 export type ChannelWorkerDeps = AlertResenderDeps & {
   readonly otherDeliveryPaths: OtherDeliveryPaths
-  readonly issueButtons: (channel: string, outgoing: OutgoingMessage) => readonly Button[]
+  readonly issueButtons: (channel: string, outgoing: OutgoingMessage) => MessageWithButtons
   readonly onOutcome: (channel: ChannelPolicy, outcome: SendOutcome) => void
   readonly observe: (observation: AlertingObservation) => void
 }
@@ -258,14 +259,12 @@ export class ChannelWorker {
     const { message, edit, update: isSilentEdit } = outgoing
     const { plain: isPlainText, progress } = delivery
     this.#resender.beforeSend(message.alerts)
-    const buttons = this.#deps.issueButtons(this.#channel.name, outgoing)
     const outcome = await this.#call({
-      message,
+      ...this.#deps.issueButtons(this.#channel.name, outgoing),
       isPlainText,
       progress,
       edit,
       ...(isSilentEdit === true ? { isSilentEdit } : {}),
-      ...(buttons.length > 0 ? { buttons } : {}),
     })
     if (!outcome.ok && this.#stopping.signal.aborted) {
       return this.#outbox.requeue(delivery, outgoing, outcome.progress ?? progress)

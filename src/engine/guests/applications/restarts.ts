@@ -24,6 +24,7 @@ import {
   findOrderHold,
   listOrderWarnings,
 } from '../../../core/guests/applications/restart-order.ts'
+import type { OrderWarning } from '../../../core/guests/order-warnings.ts'
 import { describeResetBasis } from '../../../core/guests/reset-basis.ts'
 import { failure } from '../../../core/result.ts'
 import type { ApplicationRestart, RestartEvidence } from '../../../core/state/features/applications.ts'
@@ -151,7 +152,7 @@ export class ApplicationRestarts {
   async previewOrder(guest: GuestModel): Promise<RestartPreview> {
     const { decision } = this.#decideOrder(guest, await this.#checkOrder(guest))
     if ('hold' in decision) return { hold: decision.hold, warnings: [] }
-    return { warnings: this.listWarnings(guest) }
+    return { warnings: this.listWarnings(guest).map(({ sentence }) => sentence) }
   }
 
   isAnswering(guest: GuestModel): boolean {
@@ -160,7 +161,7 @@ export class ApplicationRestarts {
     return outcomes.length > 0 && outcomes.every((outcome) => outcome === 'answered')
   }
 
-  listWarnings(guest: GuestModel): readonly string[] {
+  listWarnings(guest: GuestModel): readonly OrderWarning[] {
     return listOrderWarnings(this.#tracker.get(guest), this.#tracker.getSurroundings())
   }
 
