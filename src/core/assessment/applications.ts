@@ -45,7 +45,7 @@ export function listApplicationFailures(
       guestExcuse,
       findRestartExcuse(guest, report, application, facts),
       probeExcuse,
-      ...(rings && report.restart === undefined ? listOwnersWork(guest, sinceMs, facts) : []),
+      ...(rings ? listOwnersWork(guest, report, sinceMs, application, facts) : []),
       guestExcuse && SUPERSEDED,
       application.isAnswering ? ANSWERING : undefined,
       application.isRingDeclined ? ONLY_WARNS : undefined,
@@ -55,10 +55,19 @@ export function listApplicationFailures(
   })
 }
 
-/** A start is the owner's attempt at a cure if it came after the failure. */
-function listOwnersWork(guest: GuestModel, sinceMs: number, facts: GuestFacts): (Excuse | undefined)[] {
+/** A start is the owner's attempt at a cure if it came after the failure. A restart has its own time, until it has helped. */
+function listOwnersWork(
+  guest: GuestModel,
+  { restart }: ApplicationReport,
+  sinceMs: number,
+  { relapse }: ApplicationStatus,
+  facts: GuestFacts,
+): (Excuse | undefined)[] {
+  const failedMs = relapse?.sinceMs ?? sinceMs
+  const atConsole = findConsoleExcuse(guest, sinceMs, failedMs, facts)
+  if (restart !== undefined) return failedMs > restart.announcedMs ? [atConsole] : []
   const start = findStartExcuse(guest, facts)
-  return [findConsoleExcuse(guest, sinceMs, sinceMs, facts), (start.sinceMs ?? 0) > sinceMs ? start : undefined]
+  return [atConsole, (start.sinceMs ?? 0) > sinceMs ? start : undefined]
 }
 
 /** A guest and its applications fail as one, and the guest has alerts of its own. */

@@ -105,6 +105,18 @@ describe('the failures of a day', () => {
     expect(follow(OPEN, stopped, true)).toEqual({ startsMs: OPEN.startsMs })
   })
 
+  test('gain one entry for a relapse that lasts, and none for a short one', () => {
+    const relapsed = (isLasting: boolean) => ({
+      ...{ condition: 'working', failureCount: 1, sinceMs: agoMs(30) },
+      applications: [{ rings: true, application: { relapse: { sinceMs: agoMs(7), isLasting } } }],
+    })
+    const first = { startsMs: [agoMs(30)], isOpen: true }
+    const second = follow(first, relapsed(true))
+    expect(second).toEqual({ startsMs: [agoMs(30), agoMs(7)], isOpen: true })
+    expect(follow(second, relapsed(true))).toBe(second)
+    expect(follow(first, relapsed(false))).toBe(first)
+  })
+
   test('count one only once if a stop has interrupted it', () => {
     expect(follow({ startsMs: OPEN.startsMs }, assess({}, hungFor(5)))).toEqual(OPEN)
   })

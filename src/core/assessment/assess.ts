@@ -8,7 +8,7 @@ import { type Instant, MINUTE_MS } from '../time.ts'
 import { listApplicationFailures } from './applications.ts'
 import { findStanding, type Standing } from './condition.ts'
 import { listExcuses } from './excuses.ts'
-import { listFailureStarts, REPEATED_FAILURE_COUNT } from './outages.ts'
+import { findRelapseMs, listFailureStarts, REPEATED_FAILURE_COUNT } from './outages.ts'
 import {
   type ApplicationFailure,
   EXCUSE_EFFECTS,
@@ -46,7 +46,8 @@ export function assessGuest(guest: GuestModel, facts: GuestFacts): GuestAssessme
   const excuses = listExcuses(guest, standing, sinceMs ?? facts.now.wallMs, facts)
   const assessment = { ...standing, sinceMs, isLeftOff: isLeftOff(guest, standing), excuses, report, applications }
   if (!hasFailed(guest, assessment, facts)) return assessment
-  const failureCount = listFailureStarts(outages, sinceMs ?? facts.now.wallMs, facts.now.wallMs).length
+  const nowMs = facts.now.wallMs
+  const failureCount = listFailureStarts(outages, sinceMs ?? nowMs, nowMs, findRelapseMs(applications)).length
   // The third failure rings even if a reset is about to cure it.
   const isRepeated = failureCount >= REPEATED_FAILURE_COUNT
   return { ...assessment, failureCount, excuses: excuses.filter(({ code }) => code !== 'reset' || !isRepeated) }

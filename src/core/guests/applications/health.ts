@@ -8,6 +8,7 @@ import {
   type ApplicationRecord,
   type ApplicationReply,
   type ApplicationRun,
+  type ApplicationStatus,
   DOWN_AFTER_MS,
   type DownApplication,
   type GuestApplications,
@@ -94,8 +95,9 @@ export function recordReplies(
       : followInstability(before?.instability, { reply, since }, now)
     const earlierMs =
       since === before?.since ? before.earlierMs : measureFailingMs(guest, id) + measureBriefPauseMs(before, now)
+    const failedAt = before?.reply.outcome === 'answered' ? now : before?.failedAt
     if (reply.outcome === 'answered') health[id] = { reply, since, instability }
-    else if (watchedIds.has(id)) health[id] = { reply, since, earlierMs, instability }
+    else if (watchedIds.has(id)) health[id] = { reply, since, earlierMs, failedAt, instability }
   }
   return { ...observations, health, excuse: undefined }
 }
@@ -131,7 +133,12 @@ export function recordExcuse(observations: ApplicationObservations, excuse: Hold
   const entries = Object.entries(observations.health).map(([id, health]) => [
     id,
     health?.reply.outcome === 'failed' || health?.instability !== undefined
-      ? { reply: health.reply, earlierMs: sumFailuresMs(health, checkedAt), pausedAt: health.pausedAt ?? checkedAt }
+      ? {
+          reply: health.reply,
+          earlierMs: sumFailuresMs(health, checkedAt),
+          failedAt: health.failedAt,
+          pausedAt: health.pausedAt ?? checkedAt,
+        }
       : health,
   ])
   return { ...observations, health: Object.fromEntries(entries), excuse, backup: undefined }
@@ -235,6 +242,15 @@ export function isOverdue(guest: GuestApplications, id: string): boolean {
 /** Reports whether an application has failed for six minutes without a break. */
 function hasKeptFailing(guest: GuestApplications, id: string): boolean {
   return !mayBeStarting(guest, id) && (measureOutcomeMs(guest, id, 'failed') ?? 0) >= DOWN_AFTER_MS
+}
+
+export function findRelapse(guest: GuestApplications, id: string): ApplicationStatus['relapse'] {
+  const { observations, now } = guest
+  const { failedAt } = observations.health[id] ?? {}
+  const down = findDown(guest, id)
+  if (failedAt === undefined || down === undefined) return undefined
+  const sinceMs = Math.round(now.wallMs - elapsedMs(failedAt, now))
+  return sinceMs > down.sinceMs ? { sinceMs, isLasting: hasKeptFailing(guest, id) } : undefined
 }
 
 /** Reports whether an application counts as down only because of a restart loop. */

@@ -3,6 +3,7 @@ import type { Application, ApplicationReport, ApplicationStatus } from '../../st
 import { findAllowanceMs } from './allowances.ts'
 import {
   findDown,
+  findRelapse,
   isOnlyLooping,
   isProvenDown,
   listApplications,
@@ -73,6 +74,7 @@ function toStatus(
     isDownAfterConfigured: application.origin === 'configured' || watched.policy.downAfterMs !== undefined,
     isProvenDown: isProvenDown(watched, id),
     failedForMs: measureFailingMs(watched, id),
+    relapse: findRelapse(watched, id),
     isAnswering: isProbed && reply?.outcome === 'answered' && backup?.failingSince[id] === undefined,
     isStarting: mayBeStarting(watched, id),
     isStalled: stall?.isReported,

@@ -1,12 +1,11 @@
 import { expect, test } from 'vitest'
 import { GUEST, JELLYFIN } from '../../../../test/support/core/guest-applications.ts'
-import { addMs, DAY_MS } from '../../time.ts'
-import { recordExcuse, recordReplies, updateRecord, updateRun } from './health.ts'
+import { addMs } from '../../time.ts'
+import { findRelapse, recordExcuse, recordReplies, updateRecord, updateRun } from './health.ts'
 import { ROUND_INTERVAL_MS, selectGuestsToCheck } from './schedule.ts'
 
 /** Each character is a round: `x` fails, `t` times out, `o` answers and `-` is excused. Returns the minutes at which outages begin and end. */
-function listChanges(rounds: string, uptimeMs = DAY_MS): number[] {
-  const guest = { ...GUEST, uptimeMs }
+function listChanges(rounds: string, guest = { ...GUEST }): number[] {
   return [...rounds].flatMap((round, index) => {
     guest.now = addMs(guest.now, ROUND_INTERVAL_MS)
     guest.uptimeMs += ROUND_INTERVAL_MS
@@ -42,5 +41,16 @@ test.each([
 })
 
 test('a slow start is not part of a loop', () => {
-  expect(listChanges(failing(13) + answering(1) + LOOP, 0)).toEqual([])
+  expect(listChanges(failing(13) + answering(1) + LOOP, { ...GUEST, uptimeMs: 0 })).toEqual([])
+})
+
+test.each([
+  ['a first failure is no relapse', answering(1) + failing(20), undefined],
+  ['nor is one that goes on after an excuse', `${answering(1)}${failing(7)}--${failing(7)}`, undefined],
+  ['a relapse lasts after six minutes, even if it follows a single answer', `${failing(7)}o${failing(7)}`, true],
+  ['those of a restart loop do not last', LOOP.repeat(5) + failing(3), false],
+])('%s', (_, rounds, isLasting) => {
+  const guest = { ...GUEST }
+  listChanges(rounds, guest)
+  expect(findRelapse(guest, JELLYFIN.id)?.isLasting).toBe(isLasting)
 })

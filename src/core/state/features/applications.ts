@@ -236,6 +236,8 @@ export type ApplicationHealth = {
   readonly since?: Instant
   /** For how long the earlier series of failures since its last answer have lasted. */
   readonly earlierMs?: number
+  /** The first failed probe since its last answer. Unset if this process has seen no answer. */
+  readonly failedAt?: Instant
   /** The last probe before the current excuse. */
   readonly pausedAt?: Instant
   readonly instability?: Instability
@@ -336,6 +338,8 @@ export type ApplicationStatus = Application & {
   readonly isProvenDown: boolean
   /** For how long its probes have failed since it last answered. A long time in which it was not probed does not count. */
   readonly failedForMs?: number
+  /** Set if it has answered during its outage, and is failing again. That lasts once it would be an outage by itself. */
+  readonly relapse?: { readonly sinceMs: number; readonly isLasting: boolean }
   /** Whether it has answered its last probe. That is also known during a backup, in which its state is not. */
   readonly isAnswering?: boolean
   /** Set if it has not answered since a recent boot of its guest. */
