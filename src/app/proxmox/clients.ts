@@ -6,7 +6,9 @@ import type { createHostUpdater } from '../../clients/ssh/updates/host-updater.t
 import type { Configuration } from '../../config/configuration.ts'
 import { memoizeByIdentity } from '../../core/state/memoize.ts'
 import { ActionRunner, type ActionRunnerDeps } from '../../engine/actions/runner.ts'
+import { loadGuestRuns } from '../../engine/cluster/guest-recorder.ts'
 import type { Actions } from '../../ports/actions.ts'
+import type { AlertStore } from '../../ports/alert-store.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { HostUpdater } from '../../ports/host-updater.ts'
 import type { HostShell, NodeShell } from '../../ports/node-shell.ts'
@@ -18,9 +20,11 @@ import type {
   WritableUpdater,
 } from '../../ports/write-access.ts'
 import { type ConfiguredCluster, KNOWN_HOSTS_FILE } from './configured-clusters.ts'
+import { createReadingStore } from './reading-store.ts'
 
 export type ClusterClientsDeps = Pick<ActionRunnerDeps, 'clock' | 'state' | 'gate' | 'findHostName' | 'flushAlerts'> & {
   readonly nodeAccess?: NodeAccess
+  readonly store: Pick<AlertStore, 'transact'>
   readonly configuration: () => Configuration
 }
 
@@ -74,10 +78,7 @@ export class ClusterClients {
         // Secrets are serialized as their source (such as a file path), not their value. Rotating a secret therefore
         // does not recreate the client.
         const key = JSON.stringify(settings)
-        return [
-          key,
-          previousWatches.get(key) ?? watchCluster(settings, { clock: this.#deps.clock, random: Math.random }),
-        ]
+        return [key, previousWatches.get(key) ?? this.#startWatch(settings)]
       }),
     )
     return [...previousWatches].flatMap(([key, watch]) => (this.#watches.has(key) ? [] : [watch]))
@@ -90,6 +91,13 @@ export class ClusterClients {
   async close(): Promise<void> {
     this.#closeController.abort()
     await Promise.all(this.watches().map((watch) => watch.close()))
+  }
+
+  #startWatch(settings: ConfiguredCluster['settings']): WritableCluster {
+    const { clock, store } = this.#deps
+    const runs = loadGuestRuns(createReadingStore(store, settings.cluster))
+    const knownGuests = Object.entries(runs).flatMap(([id, run]) => (run ? { id, node: run.node, name: run.name } : []))
+    return watchCluster(settings, { clock, random: Math.random, knownGuests })
   }
 
   #shells(): readonly WritableShell[] {

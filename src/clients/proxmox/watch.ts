@@ -34,7 +34,7 @@ import {
 import { createRestorePointApi } from './client/restore-points.ts'
 import { createVmApi } from './guests/vm-api.ts'
 import { EndpointPoller } from './polling/endpoint-poller.ts'
-import { MissingGuests } from './polling/missing-guests.ts'
+import { type KnownGuest, MissingGuests } from './polling/missing-guests.ts'
 import { RelayedNodes } from './polling/relayed-nodes.ts'
 import { StaleNodes } from './polling/stale-nodes.ts'
 import { TaskLogCache } from './polling/tasks-section.ts'
@@ -53,6 +53,8 @@ export type ClusterWatchDeps = {
   readonly clock: Clock
   /** Returns a random number from 0 to 1, which is used to avoid polling all nodes at the same time. */
   readonly random: () => number
+  /** The guests that the cluster had when it was last watched. */
+  readonly knownGuests?: readonly KnownGuest[]
 }
 
 /**
@@ -85,16 +87,17 @@ class PollingClusterWatch implements WritableCluster {
   readonly #listeners = new Set<() => void>()
   readonly #client: ClusterClient
   readonly #staleNodes: StaleNodes
-  readonly #missingGuests = new MissingGuests()
+  readonly #missingGuests: MissingGuests
   readonly #relayedNodes: RelayedNodes
   readonly #closing = new AbortController()
   #views: ClusterViews | undefined
   #roles: EndpointRoles | undefined
   #clusterWidePoller: EndpointPoller | undefined
 
-  constructor(settings: ProxmoxSettings, { clock, random }: ClusterWatchDeps) {
+  constructor(settings: ProxmoxSettings, { clock, random, knownGuests }: ClusterWatchDeps) {
     this.cluster = settings.cluster
     this.#clock = clock
+    this.#missingGuests = new MissingGuests(knownGuests)
     this.pollMs = settings.pollMs
     const { auth, tls, timeoutMs } = settings
     const clusterSemaphore = new Semaphore(CALLS_PER_ENDPOINT * settings.endpoints.length)

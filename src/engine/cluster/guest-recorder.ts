@@ -51,6 +51,8 @@ const TASK_LOG_INTERVAL_MS = 30_000
 /** How often the guests are searched for lookalikes, which is too expensive for every update. */
 const COMPARE_INTERVAL_MS = MINUTE_MS
 
+export const loadGuestRuns = (store: ReadingStore | undefined) => (asRow(store?.load(STORE_KEY)) ?? {}) as GuestRuns
+
 /** Keeps the records of one cluster's guests and nodes, collects the evidence about lost guests, and passes it to the core. */
 export class GuestRecorder {
   readonly #deps: GuestRecorderDeps
@@ -76,7 +78,7 @@ export class GuestRecorder {
     this.#deps = deps
     this.#store = store
     this.#onChange = onChange
-    this.#runs = (asRow(store?.load(STORE_KEY)) ?? {}) as GuestRuns
+    this.#runs = loadGuestRuns(store)
     this.#nodeRuns = (asRow(store?.load(NODES_STORE_KEY)) ?? {}) as NodeRuns
   }
 

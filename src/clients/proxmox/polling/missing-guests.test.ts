@@ -17,3 +17,14 @@ test('a guest that leaves the list is unknown for two minutes, unless it was des
   expect(listAfter(130)).toEqual(['running'])
   expect(listAfter(10, [task('qmdestroy', 'pve1', '101')])).toEqual(['running'])
 })
+
+test('a guest that was known before a restart of the watchdog is unknown too if the first list lacks it', () => {
+  const kept = guest(100, 'pve1')
+  const missing = new MissingGuests([kept, { id: 'lxc/101', node: 'pve1', name: 'wiki' }])
+  const list = (ageS: number) => {
+    missing.follow(timedReading({ guests: [kept] }, ageS))
+    return missing.complete(buildClusterViews({ guests: [kept] })).views.pve1.resources.value.guests
+  }
+  expect(list(130)).toMatchObject([kept, { vmid: 101, type: 'lxc', name: 'wiki', status: 'unknown' }])
+  expect(list(0)).toEqual([kept])
+})
