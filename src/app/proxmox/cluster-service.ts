@@ -252,6 +252,7 @@ export class ClusterService {
           isNodeDead: (node, model) => isNodeDead(state(), model, node),
           findHang: (id) => findHang(state().alerts, `${cluster}/${id}`),
           findOutages: (id) => state().guestRecords[`${cluster}/${id}`]?.outages,
+          findSignsS: (id) => state().guestRecords[`${cluster}/${id}`]?.signs?.atS,
           countBoots: (id) => this.#guests.getMonitor(cluster)?.outages.countBoots(id) ?? 0,
           wasReportedHung: (id, since) => this.#guests.getMonitor(cluster)?.wasReportedHung(id, since) === true,
           isHangSuspected: (id) => this.#guests.getMonitor(cluster)?.isHangSuspected(id) === true,

@@ -90,6 +90,8 @@ export type ExternalFacts = {
   readonly countBoots?: (guestId: string) => number
   /** Returns the signs of life that a guest owes since its last failure. */
   readonly findSignWait?: (guestId: string, run: GuestRun | undefined, model: ClusterModel) => SignWait | undefined
+  /** Returns when a guest's signs of life were last confirmed, as at the end of a wait. That is on its node's clock. */
+  readonly findSignsS?: (guestId: string) => number | undefined
   /** When this process began to watch the cluster. */
   readonly watchedSince?: Instant
   /** The latest forward step of the watchdog's wall clock. */

@@ -5,7 +5,14 @@ import {
   FailedRequest,
   runReadingWithResponses,
 } from '../../../../test/support/core/checks/scenario.ts'
-import { ago, buildClusterViews, buildGuestConfig, guest, task } from '../../../../test/support/core/cluster/lab.ts'
+import {
+  ago,
+  buildClusterViews,
+  buildGuestConfig,
+  guest,
+  NOW_S,
+  task,
+} from '../../../../test/support/core/cluster/lab.ts'
 import { buildClusterModel } from '../../cluster/model.ts'
 import type { GuestResource, Task } from '../../cluster/types.ts'
 import { containerDisks } from './container-disks.ts'
@@ -141,6 +148,12 @@ describe('guest agents that stop', () => {
     ['refuses the command', [HEALTHY, ...times(12, { result: { error: { desc: 'disabled' } } })], []],
   ])('an agent that %s raises the right alerts', (_, answers, alerts) => {
     expect(poll(answers).judge(vmAgents).failing).toEqual(alerts)
+  })
+
+  test('the misses from before a VM came back raise no alert', () => {
+    const { judge } = poll([HEALTHY, ...times(5, NO_REPLY)])
+    const listFailing = (backS: number) => judge(vmAgents, { evidence: { findSignsS: () => backS } }).failing
+    expect([listFailing(NOW_S + 30), listFailing(NOW_S - 60)]).toEqual([[], DOWN])
   })
 
   test('the alert ends when the agent replies or is disabled, but not when the VM merely restarts', () => {

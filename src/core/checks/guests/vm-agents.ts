@@ -2,6 +2,7 @@ import { assessGuest } from '../../assessment/assess.ts'
 import { isLockInUse } from '../../cluster/guest-locks.ts'
 import { isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
+import { toWallMs } from '../../cluster/node-times.ts'
 import { sanitizeLine } from '../../escape.ts'
 import { formatGuestName } from '../../format.ts'
 import { asRow, asRows, asText, maybeText, numberOrZero } from '../../lenient-parse.ts'
@@ -141,10 +142,15 @@ export function describeRetirement(name: string, guest: GuestModel): string {
 
 /** The misses of a guest that did not work stay on record after it has come back, until its agent is asked again. */
 function explainMisses(context: ClusterContext, guest: GuestModel): string | undefined {
+  const { model, evidence } = context
   if (assessGuest(guest, context).wait !== undefined) return 'The guest has not come back from a failure yet.'
   const record = findAgentRecord(context, guest)
-  const wasHung = record !== undefined && context.evidence.wasReportedHung?.(guest.id, record.askedAt)
-  return wasHung ? 'The VM has been reported as hung.' : undefined
+  if (record === undefined) return undefined
+  if (evidence.wasReportedHung?.(guest.id, record.askedAt)) return 'The VM has been reported as hung.'
+  const backMs = toWallMs(model, guest.node, evidence.findSignsS?.(guest.id) ?? 0)
+  // The time lies ahead if the node's clock has been set back.
+  const hasComeBack = backMs > record.askedAt.wallMs && backMs < context.now.wallMs + MINUTE
+  return hasComeBack ? 'The guest has come back since its agent was asked.' : undefined
 }
 
 const agentDown: CheckAlert = {
