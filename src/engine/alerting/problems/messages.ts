@@ -3,6 +3,7 @@ import { isAlert } from '../../../core/alert-catalog/names.ts'
 import { isCriticalOrWorse } from '../../../core/alert-catalog/severity.ts'
 import type { AlertEvent, AlertSeverity, Incident } from '../../../core/alert-catalog/types.ts'
 import { findFollowUp, hasTag } from '../../../core/alerts/delivery/events.ts'
+import { isIgnoreRule } from '../../../core/alerts/routing/muting.ts'
 import { isDeferredByQuietHours, selectReceivers } from '../../../core/alerts/routing/routing.ts'
 import { formatUtcTime } from '../../../core/problems/dry-run.ts'
 import { findLingeringAlerts, indexFlappingAlerts, toProblemAlert } from '../../../core/problems/grouping/alerts.ts'
@@ -83,12 +84,12 @@ export function loadSituation(
   return { ...toSituation(record, members, listDown(tx), tx.nowMs), silenced }
 }
 
-/** An incident that has ended during a mute keeps its mark, although the mute may have ended since. */
+/** The mark of an incident that has ended is not kept up to date, although a mute may have begun or ended since. */
 export function isMuted({ muting, rows, nowMs }: AlertTransaction, incident: Incident): boolean {
-  if (incident.muted?.by !== 'silence') return false
-  return (
-    incident.status === 'firing' || !incident.told || muting.findMuteCause(rows, incident, nowMs)?.kind === 'silence'
-  )
+  const isMarked = incident.muted?.by === 'silence'
+  if (incident.status === 'firing' || !incident.told) return isMarked
+  const cause = muting.findMuteCause(rows, incident, nowMs)
+  return cause?.kind === 'silence' && (isMarked || !isIgnoreRule(cause.silence))
 }
 
 /** A message that reaches a person through the internet must not say that the internet connection is down. */
