@@ -40,9 +40,13 @@ export const reportsGuestDown = (name: string | undefined) =>
 
 export const isApplicationAlert = (name: string | undefined) => findReportedCondition(name) === 'application-down'
 
-/** Lists the alerts that report one of these conditions, or by default that a guest itself does not work. */
-export function listReportingAlerts(conditions = GUEST_DOWN): BuiltInAlertName[] {
+/** Lists the alerts that report one of these conditions. */
+export function listReportingAlerts(conditions: readonly ReportedCondition[]): BuiltInAlertName[] {
   return [...REPORTED_CONDITIONS].flatMap(([name, each]) =>
     conditions.includes(each) ? (name as BuiltInAlertName) : [],
   )
 }
+
+/** The alerts that say that a guest itself does not work. */
+export const GUEST_DOWN_ALERTS = listReportingAlerts(GUEST_DOWN)
+export const GUEST_STOPPED_ALERTS = listReportingAlerts(['stopped'])

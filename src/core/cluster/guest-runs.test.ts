@@ -122,3 +122,23 @@ test.each([
   const tasks = [task(type, 'pve3', '100', { startS: NOW_S - agoS, endS: NOW_S - agoS, status })]
   expect(findStop({ guests: [stopped(100)], tasks })?.failure?.error).toBe(isRecorded ? status : undefined)
 })
+
+test.each([
+  [
+    'has failed if somebody had to start it',
+    [task('vzstart', 'pve3', '100', { startS: NOW_S - 70, endS: NOW_S - 65, status: 'OK' })],
+    NOW_S - 30,
+  ],
+  ['has not failed if the backup has started it', [], undefined],
+])('a container that was stopped during its backup %s', (_, starts, failedS) => {
+  const container = (row = {}) => [guest(100, 'pve3', { id: 'lxc/100', type: 'lxc', ...row })]
+  const view = { own: timedReading(nodeStatus({ clockS: undefined })) }
+  const backup = task('vzdump', 'pve3', '100', { startS: NOW_S - 700 })
+  const runs = follow(
+    [900, { view, guests: container() }],
+    [600, { view, guests: container({ status: 'stopped', lock: 'backup' }), tasks: [backup] }],
+    [60, { view, guests: container(), tasks: [backup] }],
+    [30, { view, guests: container(), tasks: [...starts, { ...backup, endS: NOW_S - 75, status: 'OK' }] }],
+  )
+  expect(runs['lxc/100'].failedS).toBe(failedS)
+})

@@ -1,4 +1,4 @@
-import { HOUR_S, MINUTE_S } from '../time.ts'
+import { HOUR_S, MINUTE_MS, MINUTE_S } from '../time.ts'
 import { isLockInUse } from './guest-locks.ts'
 import { groupGuestsByNode, indexGuestsById, isManagedByHa } from './guest-state.ts'
 import { explainStop, findFailureS, type GuestHistory, isLoss, SAME_EVENT_S, type StopEvidence } from './guest-stops.ts'
@@ -39,6 +39,8 @@ const MIN_HELD_STEP_BYTES = 128 * 2 ** 20
 /** The memory of a guest that is still booting says nothing about its needs. */
 const FIRST_MEASUREMENT_S = 2 * MINUTE_S
 const SAME_POLL_MS = 2_000
+/** The task of a start is listed within this time. */
+const TASK_DELAY_MS = 2 * MINUTE_MS
 
 /** Returns `before` itself if nothing has changed. `previous` is the model of the last update. */
 export function updateGuestRuns(before: GuestRuns, evidence: StopEvidence, previous?: ClusterModel): GuestRuns {
@@ -76,7 +78,11 @@ function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: St
     const history = { ...run, upMs: undefined, task: findLatestTask(guest, run, tasks) }
     // A backup in stop mode starts the guest again, unless its node fails.
     const isInBackup = isSameRun && mayBeInBackup(guest, model)
-    if (guest.running !== false || (isInBackup && history.task?.endS === undefined)) return history
+    if (guest.running !== false) return history
+    if (isInBackup && history.task?.endS === undefined)
+      return guest.type === 'lxc'
+        ? { ...history, backupStopS: run.backupStopS ?? getNodeTimes(model, node).nowS }
+        : history
     return { ...history, stoppedMs: run.stoppedMs ?? nowMs, stop: explainStop(guest, history, evidence) }
   }
   const hasIoError = guest.frozen === 'io-error'
@@ -86,6 +92,9 @@ function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: St
   const task = findLatestTask(guest, { node, seenS, task: run.task }, tasks)
   const isPausedByPerson =
     guest.frozen === 'paused' && !isManagedByHa(guest) && (task?.kind === 'pause' || run.stop?.isKeptOff)
+  const upMs = (run.node === node ? run.upMs : undefined) ?? nowMs
+  const failedS = followFailure(guest, run, evidence)
+  const isStartUnexplained = failedS === run.failedS && nowMs - upMs < TASK_DELAY_MS
   return {
     node,
     name,
@@ -94,9 +103,10 @@ function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: St
     heldBytes: followHeldBytes(guest, run, seenS),
     lookalikes: run.lookalikes,
     commonClaims: run.commonClaims,
-    upMs: (run.node === node ? run.upMs : undefined) ?? nowMs,
+    upMs,
     startedMs: (isSameRun ? run.startedMs : undefined) ?? nowMs,
-    failedS: followFailure(guest, run, evidence),
+    failedS,
+    backupStopS: isStartUnexplained ? run.backupStopS : undefined,
     stoppedMs: undefined,
     seenS,
     task: task?.kind === 'start' ? undefined : task,

@@ -1,3 +1,4 @@
+import { GUEST_STOPPED_ALERTS } from '../alert-catalog/guest-conditions.ts'
 import { activeUpdateRun, currentHost } from '../queries/active-update.ts'
 import { isReportedDown } from '../queries/guest-reports.ts'
 import { isGuestPending } from '../queries/plan-progress.ts'
@@ -9,6 +10,7 @@ import { elapsedMs, type Instant, MINUTE_S } from '../time.ts'
 import { isManagedByHa, shouldRun } from './guest-state.ts'
 import {
   findFailedStart,
+  findPowerTask,
   listBackupsAt,
   listBootTimes,
   listBulkStops,
@@ -71,6 +73,8 @@ export type GuestHistory = {
   readonly task?: PowerTask
   /** When the guest was first seen stopped, on the watchdog's clock. */
   readonly stoppedMs?: number
+  /** When a container was first seen stopped during its backup. Only a later task shows whether the backup had done that. */
+  readonly backupStopS?: number
   /** Undefined while the guest runs, and until it is seen stopped. */
   readonly stop?: GuestStop
 }
@@ -119,7 +123,7 @@ export function explainStop(guest: GuestModel, history: GuestHistory, evidence: 
  */
 export function findFailureS(guest: GuestModel, history: GuestHistory, evidence: StopEvidence): number | undefined {
   const { model, state, oomKills } = evidence
-  const { stop, seenS, stoppedMs } = history
+  const { stop, seenS, stoppedMs, backupStopS } = history
   // The restart for a dead application has its own deadline, and a paused VM does not boot.
   if (seenS === undefined || stop?.cause === 'restart' || stop?.isKeptOff || guest.frozen !== undefined)
     return undefined
@@ -130,8 +134,11 @@ export function findFailureS(guest: GuestModel, history: GuestHistory, evidence:
   if (stop?.cause === 'person' || stop?.cause === 'update') return undefined
   // The owner must not get an all-clear for a boot that sticks, nor miss the failure because a task had kept it quiet.
   const isMissed = stop !== undefined && shouldRun(guest) === true && nowS - stop.atS >= MISSED_AFTER_S
-  const isReported = isReportedDown(state, `${model.cluster}/${guest.id}`, ['stopped'])
+  const isReported = isReportedDown(state, `${model.cluster}/${guest.id}`, GUEST_STOPPED_ALERTS)
   if (stop?.cause === 'unknown' && (isMissed || isReported)) return nowS
+  // A backup in stop mode starts its container again without a task.
+  const task = backupStopS === undefined ? undefined : findPowerTask(evidence.tasks, guest.vmid)
+  if (task?.kind === 'start' && task.startS > (backupStopS ?? 0)) return nowS
   if (history.node !== guest.node) return hasNodeFailed(history.node, seenS, evidence) ? nowS : undefined
   if (seenS < bootedS) {
     const known: GuestStop = stop ?? { cause: 'unknown', atS: nowS }

@@ -1,6 +1,6 @@
 import { toRecordKey } from '../../core/alert-catalog/names.ts'
 import { isSurelyRunning, wasTurnedOff } from '../../core/cluster/guest-runs.ts'
-import { isSilenced } from '../../core/cluster/guest-state.ts'
+import { indexGuestsById, isSilenced } from '../../core/cluster/guest-state.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { getNodeTimes } from '../../core/cluster/node-times.ts'
 import { formatGuestName } from '../../core/format.ts'
@@ -93,8 +93,16 @@ export class LifeSignWatcher {
     return [...this.#tracker.all].some(([id, { record }]) => {
       const run = guestRuns?.[id]
       if (isSilentSinceReset(record) && record.signs?.resetS === undefined) return true
-      return findSignWait(record, run) !== undefined && (isLate || now.wallMs - (run?.upMs ?? 0) < BOOT_MS)
+      if (findSignWait(record, run) === undefined) return false
+      return isLate || now.wallMs - (run?.upMs ?? 0) < BOOT_MS || this.#hasNewAnswer(id, now)
     })
+  }
+
+  /** An application's answer is taken up at once, because the guest may have failed again by the next round. */
+  #hasNewAnswer(id: string, now: Instant): boolean {
+    const guest = indexGuestsById(this.#deps.model().guests).get(id)
+    const maxAgeMs = elapsedMs(this.#roundAt ?? now, now)
+    return guest !== undefined && listApplicationSigns(this.#applications.get(guest), maxAgeMs).length > 0
   }
 
   async #followWait(guest: GuestModel, surroundings: Surroundings): Promise<void> {
@@ -133,9 +141,12 @@ export class LifeSignWatcher {
 
   /** A guest and its applications fail as one, so one that has been reported as stuck is back only when they answer. */
   #owesApplication(guest: GuestModel, wait: SignWait, surroundings: Surroundings): boolean {
-    if (!wait.kinds.includes('application') || this.#checkApplications(guest, wait, surroundings) !== 'silence')
+    // The sign has expired if the application was dead for long before the failure.
+    const ringing = listEnabledSigns(['application'], this.#applications.get(guest))
+    const kinds = [...wait.kinds, ...ringing]
+    if (ringing.length === 0 || this.#checkApplications(guest, { ...wait, kinds }, surroundings) !== 'silence')
       return false
-    return isReportedDown(surroundings.state, this.#tracker.keyOf(guest.id), ['stuck'])
+    return isReportedDown(surroundings.state, this.#tracker.keyOf(guest.id), ['PveGuestStuck'])
   }
 
   /** The end of an alert about the VM says the same. */
