@@ -69,6 +69,15 @@ export function simulatePortProbe(
   return { ...USERLAND_REPLY, isConnected: true, httpStatus: failure ?? status }
 }
 
+/** Returns what becomes of a DNS query to a guest, provided that the network reaches it. */
+export function simulateQuery(world: World, cluster: Cluster, guest: Guest): 'reply' | 'refusal' | 'silence' {
+  const server = guest.applications.find(({ protocol }) => protocol === 'dns')
+  if (server === undefined) return isGuestServing(cluster, guest) ? 'refusal' : 'silence'
+  const failure = findApplicationFailure(world, cluster, guest, server)
+  if (failure === undefined) return 'reply'
+  return failure === 'drop' || failure === 'timeout' ? 'silence' : 'refusal'
+}
+
 /** Returns the result of probing the gateway, which the watchdog uses to check its own network. */
 export function simulateGatewayProbe(world: World): SimulatedProbeResult {
   // If the lab has a UPS, the gateway is powered by it.

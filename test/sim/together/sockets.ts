@@ -17,6 +17,8 @@ import type { Wires } from './wires.ts'
 /** The address of every name. */
 export const PUBLIC_ADDRESS = '203.0.113.7'
 
+export const dnsError = (code: string) => Object.assign(new Error(code), { code })
+
 /** These files describe the machine. The watchdog must not see those of the machine that runs the test. */
 const MACHINE_FILES = /^\/(?:proc\/net\/|run\/(?:systemd|\.containerenv)|sys\/class\/dmi\/|\.dockerenv)/
 
@@ -50,7 +52,8 @@ export class Sockets {
     this.replace(http, 'create', async () => this.current.probe('http'))
     this.replace(https, 'create', async () => this.current.probe('https'))
     this.replace(systemDns, 'servers', () => [])
-    for (const ask of ['lookup', 'query'] as const) this.replace(systemDns, ask, async () => [PUBLIC_ADDRESS])
+    this.replace(systemDns, 'lookup', async () => [PUBLIC_ADDRESS])
+    this.replace(systemDns, 'query', () => Promise.reject(dnsError('ECONNREFUSED')))
     // Wake-on-LAN is the only use of UDP here. Its broadcast must never reach the network of the test's machine.
     this.replace(dgram, 'createSocket', (() => {
       const wires = this.current

@@ -3,8 +3,10 @@ export type ProxmoxVersion = '7.4' | '8.4' | '9.1' | '9.2'
 
 export type ApplicationSpec = {
   readonly port: number
-  /** The default is `http`. A `tcp` application accepts connections, but does not speak HTTP. */
-  readonly protocol?: 'http' | 'https' | 'tcp'
+  /** The default is `http`. The other two accept connections but do not speak HTTP, and `dns` also answers queries. */
+  readonly protocol?: 'http' | 'https' | 'tcp' | 'dns'
+  /** The title of its start page. */
+  readonly title?: string
   /** How long the port stays closed after each boot of the guest. By default, it opens immediately. */
   readonly startMs?: number
   /** The HTTP status with which the working application responds, by default 200. */

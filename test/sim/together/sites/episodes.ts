@@ -21,6 +21,10 @@ export const SENTENCES = {
   'application dies': 'the application of $ responds with 502 until its guest is restarted',
   'application fails for good': 'the application of $ dies, and no restart cures it',
   'application is away': 'the application of $ is away for # min, whatever is restarted',
+  'one application dies':
+    'the web application of $ responds with 502 until its guest is restarted, while its others work',
+  'dns dies': 'the name server in $ stops answering until its guest is restarted, while its web page works',
+  'dns is away': 'the name server in $ is away for # min, while its web page works',
   'guest dies': '$ crashes',
   'guest stays hung': '$ hangs while Proxmox shows it as running',
   'qemu hangs': 'the QEMU process of $ hangs',

@@ -3,9 +3,10 @@ import { getGuestSystem, hangGuest, resetGuest } from '../../../../src/lab/world
 import { isGuestServing } from '../../../../src/lab/world/cluster/serving.ts'
 import type { Action, Guest } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
-import { hasDeadApplication } from './applications.ts'
+import { APPLICATION, hasDeadApplication } from './applications.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Episode } from './episodes.ts'
+import { DNS_PORT } from './mini-pc.ts'
 
 /** Injects the faults of one guest that nobody repairs as a part of their episode. */
 export class GuestFaults {
@@ -28,6 +29,12 @@ export class GuestFaults {
         return guest !== undefined && this.#breakApplication(guest)
       case 'application is away':
         return isServing && this.#takeApplicationAway(guest, forMs)
+      case 'one application dies':
+        return this.#act({ kind: 'application-die', guest: subject, port: APPLICATION.port, how: 502 })
+      case 'dns dies':
+        return this.#act({ kind: 'application-die', guest: subject, port: DNS_PORT, how: 'timeout' })
+      case 'dns is away':
+        return isServing && this.#takeApplicationAway(guest, forMs, DNS_PORT)
       case 'guest dies':
         return this.#act({ kind: 'guest-stop', guest: subject })
       case 'guest stays hung':
@@ -57,16 +64,17 @@ export class GuestFaults {
     return true
   }
 
-  #breakApplication({ name }: Guest): boolean {
-    return this.#act({ kind: 'application-die', guest: name, survivesRestart: true })
+  #breakApplication({ name }: Guest, port?: number): boolean {
+    return this.#act({ kind: 'application-die', guest: name, port, survivesRestart: true })
   }
 
-  /** An application that has died meanwhile does not return. */
-  async #takeApplicationAway(guest: Guest, forMs: number): Promise<boolean> {
-    if (hasDeadApplication(guest) || !this.#breakApplication(guest)) return false
-    const fault = guest.applications[0]?.fault
+  /** An application that has died meanwhile does not return. Without `onlyPort`, all of them go away. */
+  async #takeApplicationAway(guest: Guest, forMs: number, onlyPort?: number): Promise<boolean> {
+    if (hasDeadApplication(guest) || !this.#breakApplication(guest, onlyPort)) return false
+    const away = guest.applications.filter(({ port }) => port === (onlyPort ?? port))
     await this.#site.sleep(forMs)
-    if (guest.applications[0]?.fault === fault) this.#act({ kind: 'application-revive', guest: guest.name })
+    for (const { port } of away.filter((each) => guest.applications.includes(each)))
+      this.#act({ kind: 'application-revive', guest: guest.name, port })
     return true
   }
 

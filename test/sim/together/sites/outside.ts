@@ -4,12 +4,15 @@ import os from 'node:os'
 import { lookUpDriver, REGISTRIES } from '../../../../src/app/registry.ts'
 import { resolveName } from '../../../../src/io/dns/address-book.ts'
 import { systemDns } from '../../../../src/io/dns/system.ts'
+import { findAddressOwner } from '../../../../src/lab/world/cluster/serving.ts'
+import { simulateQuery } from '../../../../src/lab/world/probes.ts'
 import type { Notifier } from '../../../../src/ports/notifier.ts'
 import type { Audience } from '../../problems/audience.ts'
 import { macOf, SECRETS } from '../layout.ts'
 import type { Site } from '../site.ts'
-import { PUBLIC_ADDRESS } from '../sockets.ts'
+import { dnsError, PUBLIC_ADDRESS } from '../sockets.ts'
 import { SECOND_NAME_SERVER, serviceAddress } from './build.ts'
+import { SUBJECT_ADDRESS } from './mini-pc.ts'
 import type { SiteSpec } from './traits.ts'
 
 /** glibc asks twice, and waits five seconds each time. */
@@ -20,8 +23,7 @@ const POD_FILES = { '/run/systemd/container': '', '/sys/class/dmi/id/sys_vendor'
 
 /** Gives each watchdog the address, the route and the name server of its machine, in place of those of the test's. */
 export function replaceMachine(site: Site, spec: SiteSpec): void {
-  const { sockets, network, surroundings } = site
-  const nameServer = serviceAddress(spec, 'nameServer')
+  const { sockets, surroundings } = site
   const gatewayInHex = Buffer.from(surroundings.gateway.split('.').map(Number).reverse()).toString('hex')
   sockets.files['/proc/net/route'] = `Iface\tDestination\tGateway\neth0\t00000000\t${gatewayInHex}\n`
   if (spec.watchdog === 'pod') Object.assign(sockets.files, POD_FILES)
@@ -31,22 +33,44 @@ export function replaceMachine(site: Site, spec: SiteSpec): void {
     const subnet = { netmask: '255.255.255.0', cidr: `${address}/24` }
     return { eth0: [{ address, ...subnet, family: 'IPv4', mac: '02:00:00:00:00:01', internal: false }] }
   })
-  const nameServers = spec.secondNameServer === undefined ? [nameServer] : [nameServer, SECOND_NAME_SERVER]
-  sockets.replace(dns, 'getServers', () => nameServers)
-  sockets.replace(systemDns, 'servers', () => nameServers)
-  const answer = async (servers: readonly string[], code: string) => {
-    for (const server of servers) {
-      if (network.reaches(server) && network.reachesInternet) return [PUBLIC_ADDRESS]
-      await sockets.current.clock.sleep(RESOLVER_TIMEOUT_MS / servers.length)
-    }
-    throw Object.assign(new Error(code), { code })
-  }
-  sockets.replace(systemDns, 'lookup', () => answer(nameServers, 'EAI_AGAIN'))
-  sockets.replace(systemDns, 'query', (servers) =>
-    answer(servers, servers.some((server) => network.reaches(server)) ? 'ESERVFAIL' : 'ETIMEOUT'),
-  )
+  replaceResolver(site, listNameServers(spec))
   sockets.replace(Socket.prototype, 'connect', () => {
     throw new Error('The watchdog opened a socket that the simulation does not replace.')
+  })
+}
+
+function listNameServers(spec: SiteSpec): string[] {
+  if (spec.subject === 'pihole') return [SUBJECT_ADDRESS]
+  return [serviceAddress(spec, 'nameServer'), ...(spec.secondNameServer === undefined ? [] : [SECOND_NAME_SERVER])]
+}
+
+/** Of the guests, only the site's name servers and those with a `dns` application answer queries. */
+function replaceResolver(site: Site, nameServers: readonly string[]): void {
+  const { sockets, network, world, cluster } = site
+  const send = (server: string) => {
+    if (!network.reaches(server)) return 'silence'
+    const { guest } = findAddressOwner(cluster, server)
+    const hasApplication = guest?.applications.some(({ protocol }) => protocol === 'dns')
+    if (guest === undefined || (nameServers.includes(server) && !hasApplication)) return 'reply'
+    return site.atThisMoment(() => simulateQuery(world, cluster, guest))
+  }
+  const forward = async (servers: readonly string[], code: string) => {
+    for (const server of servers) {
+      if (send(server) === 'reply' && network.reachesInternet) return [PUBLIC_ADDRESS]
+      await sockets.current.clock.sleep(RESOLVER_TIMEOUT_MS / servers.length)
+    }
+    throw dnsError(code)
+  }
+  sockets.replace(dns, 'getServers', () => [...nameServers])
+  sockets.replace(systemDns, 'servers', () => nameServers)
+  sockets.replace(systemDns, 'lookup', () => forward(nameServers, 'EAI_AGAIN'))
+  sockets.replace(systemDns, 'query', async (servers, name) => {
+    const results = servers.map(send)
+    if (results.includes('reply')) return name === 'localhost' ? ['127.0.0.1'] : forward(servers, 'ESERVFAIL')
+    if (!results.includes('silence')) throw dnsError('ECONNREFUSED')
+    // As with the other probes, a scan takes no time.
+    if (!servers.some((server) => nameServers.includes(server))) throw dnsError('ETIMEOUT')
+    return forward(servers, 'ETIMEOUT')
   })
 }
 

@@ -99,8 +99,11 @@ export type SiteSpec = Partial<Traits> & {
    * Otherwise the watchdog has to find it.
    */
   readonly application?: { readonly guest: string; readonly restart?: boolean }
-  /** Makes the site a mini PC, whose stories are about a guest of this kind. `mini-pc.ts` describes that site. */
-  readonly subject?: 'vm' | 'bare-vm' | 'container'
+  /**
+   * Makes the site a mini PC, whose stories are about a guest of this kind. `mini-pc.ts` describes that site. A `pihole`
+   * is also its name server.
+   */
+  readonly subject?: 'vm' | 'bare-vm' | 'container' | 'pihole' | 'docker-vm'
   /** Allows the watchdog to restart that guest for its application, or to reset the VM that has none. */
   readonly restarts?: true
   /** Gives this VM a guest agent. */

@@ -26,6 +26,8 @@ export type GuestEvent = {
 export type Need =
   | 'vm'
   | 'application'
+  | 'several applications'
+  | 'name server'
   | 'running'
   | 'serving'
   | 'live application'
@@ -123,6 +125,15 @@ export const EVENTS = {
   unlisted: { steps: [at(0, 'guest is unlisted', 1.5)], endsAt: 1.5, isHarmless: true },
   'watchdog-restart': { steps: [[0, 'restart']], isHarmless: true },
   'node-reboot': { steps: [[0, 'reboot', 'pve1']], endsAt: 2, stoppedUntil: 1.5, mayRevive: true },
+
+  // Only in the stories of a household
+  'one-app-dies': {
+    steps: [at(0, 'one application dies')],
+    ...{ endsAt: 12, deadUntil: 11 },
+    needs: [...LIVE, 'several applications'],
+  },
+  'dns-dies': { steps: [at(0, 'dns dies')], endsAt: 12, deadUntil: 11, needs: [...LIVE, 'name server'] },
+  'dns-update': { steps: [at(0, 'dns is away', 4)], endsAt: 4, deadUntil: 4, needs: [...LIVE, 'name server'] },
 } as const satisfies Record<string, GuestEvent>
 
 export type EventName = keyof typeof EVENTS
@@ -149,8 +160,10 @@ export function isPossible(
     occurrences.some((each) => minute < each.minute + (until(eventOf(each.name)) ?? 0))
   const isRunning = !lasts(({ stoppedUntil }) => stoppedUntil, sinceRevival)
   const isMet: Record<Need, boolean> = {
-    vm: subject !== 'container',
+    vm: subject !== 'container' && subject !== 'pihole',
     application: subject !== 'bare-vm',
+    'several applications': subject === 'pihole' || subject === 'docker-vm',
+    'name server': subject === 'pihole',
     running: isRunning,
     serving: isRunning && !lasts(({ downUntil }) => downUntil, sinceRevival),
     'live application': !lasts(({ deadUntil }) => deadUntil),
@@ -164,6 +177,9 @@ export function isPossible(
 
 const canFailSubject = ({ steps, isHarmless }: GuestEvent) =>
   !isHarmless && steps.some(([, kind, subject]) => subject === SUBJECT && !/stopped|started|rebooted/.test(kind))
+
+export const isOnlyInHousehold = (name: EventName) =>
+  eventOf(name).needs?.some((need) => need === 'several applications' || need === 'name server') === true
 
 export const isHarmless = (name: EventName) => eventOf(name).isHarmless === true
 

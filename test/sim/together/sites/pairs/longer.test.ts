@@ -1,8 +1,9 @@
 import { checkTable } from './check-table.ts'
-import { drawGuestStory, FIRST_GUEST_SEED } from './stories.ts'
+import { drawGuestStory, FIRST_GUEST_SEED, FIRST_HOUSEHOLD_SEED } from './stories.ts'
 
-const stories = Array.from({ length: 300 }, (_, index) => {
-  const seed = FIRST_GUEST_SEED + index
+const listSeeds = (first: number, length: number) => Array.from({ length }, (_, index) => first + index)
+
+const stories = [...listSeeds(FIRST_GUEST_SEED, 300), ...listSeeds(FIRST_HOUSEHOLD_SEED, 100)].map((seed) => {
   const story = drawGuestStory(seed)
   return { ...story, name: `${seed} ${story.name}` }
 })

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
 import { drawStory } from '../story.ts'
-import { EVENT_NAMES, listGaps } from './events.ts'
-import { drawGuestStory, FIRST_GUEST_SEED, listPairs } from './stories.ts'
+import { EVENT_NAMES, isOnlyInHousehold, listGaps } from './events.ts'
+import { drawGuestStory, FIRST_GUEST_SEED, FIRST_HOUSEHOLD_SEED, listPairs } from './stories.ts'
 
 const pairs = listPairs()
+const COMMON_EVENTS = EVENT_NAMES.filter((name) => !isOnlyInHousehold(name))
 const listGapsOf = (subject, ...events) =>
   pairs
     .filter((each) => each.story.site.subject === subject && `${each.events}` === `${events}`)
@@ -27,7 +28,8 @@ test('a pair is left out where it is impossible or harmless', () => {
 })
 
 test('every event comes first and second, unless it needs an earlier failure or has to lie in the past', () => {
-  const listMissing = (position) => EVENT_NAMES.filter((name) => !pairs.some(({ events }) => events[position] === name))
+  const listMissing = (position) =>
+    COMMON_EVENTS.filter((name) => !pairs.some(({ events }) => events[position] === name))
   expect([listMissing(0), listMissing(1)]).toEqual([['acknowledge', 'remedy'], ['console-forgotten']])
 })
 
@@ -39,6 +41,13 @@ test('about half of the stories of each subject allow restarts', () => {
 test('the seeds of the longer stories draw three to six events, and all kinds of them', () => {
   const stories = Array.from({ length: 300 }, (_, index) => drawGuestStory(FIRST_GUEST_SEED + index))
   expect(new Set(stories.map(({ events }) => events.length))).toEqual(new Set([3, 4, 5, 6]))
-  expect(new Set(stories.flatMap(({ events }) => events))).toEqual(new Set(EVENT_NAMES))
+  expect(new Set(stories.flatMap(({ events }) => events))).toEqual(new Set(COMMON_EVENTS))
   expect(drawStory(FIRST_GUEST_SEED)).toEqual(stories[0].story)
+})
+
+test('the stories of a household have both of its guests, and the failures that only these have', () => {
+  const stories = Array.from({ length: 100 }, (_, index) => drawGuestStory(FIRST_HOUSEHOLD_SEED + index))
+  expect(new Set(stories.map(({ story }) => story.site.subject))).toEqual(new Set(['pihole', 'docker-vm']))
+  const special = stories.flatMap(({ events }) => events.filter(isOnlyInHousehold))
+  expect(new Set(special)).toEqual(new Set(['one-app-dies', 'dns-dies', 'dns-update']))
 })

@@ -1,16 +1,30 @@
 import { seededRandom } from '../../../../e2e/site/seeded-random.ts'
 import type { Story } from '../story.ts'
 import { MINI_PC, pickWeighted, type SiteSpec } from '../traits.ts'
-import { EVENT_NAMES, type EventName, isHarmless, isPossible, listGaps, type Occurrence, toEpisodes } from './events.ts'
+import {
+  EVENT_NAMES,
+  type EventName,
+  isHarmless,
+  isOnlyInHousehold,
+  isPossible,
+  listGaps,
+  type Occurrence,
+  toEpisodes,
+} from './events.ts'
 
 /** A story about one guest of a mini PC. Its name, such as `vm+restarts: app-dies @0.5 reboot`, tells it in short. */
 export type GuestStory = { readonly name: string; readonly events: readonly EventName[]; readonly story: Story }
 
 type Subject = NonNullable<SiteSpec['subject']>
-const SUBJECT_WEIGHTS: Record<Subject, number> = { vm: 2, 'bare-vm': 1, container: 1 }
+const SUBJECT_WEIGHTS = { vm: 2, 'bare-vm': 1, container: 1 }
+const HOUSEHOLD_WEIGHTS = { pihole: 3, 'docker-vm': 2 }
+/** The failures that only these guests have would otherwise be rare among so many events. */
+const HOUSEHOLD_EVENT_CHANCE = 0.35
 
 /** From this seed on, each draws a longer story about one guest. The weekly random nights stay below it. */
 export const FIRST_GUEST_SEED = 2_000_000_001
+/** From this seed on, that guest is the name server of the house, or a VM with several applications. */
+export const FIRST_HOUSEHOLD_SEED = 2_100_000_001
 
 function buildStory(subject: Subject, restarts: boolean, occurrences: readonly Occurrence[]): GuestStory {
   const steps = occurrences.map(({ name, minute }, index) => (index === 0 ? name : `@${minute} ${name}`))
@@ -71,7 +85,8 @@ function listStoriesOfPair(subject: Subject, firstName: EventName, secondName: E
 export function drawGuestStory(seed: number): GuestStory {
   const random = seededRandom(seed)
   const pick = <T>(all: readonly T[]) => all[Math.floor(random() * all.length)] as T
-  const subject = pickWeighted(random, SUBJECT_WEIGHTS)
+  const isHousehold = seed >= FIRST_HOUSEHOLD_SEED
+  const subject = isHousehold ? pickWeighted(random, HOUSEHOLD_WEIGHTS) : pickWeighted(random, SUBJECT_WEIGHTS)
   const restarts = random() < 0.5
   const count = pick([3, 4, 5, 6])
   const occurrences: Occurrence[] = []
@@ -79,7 +94,8 @@ export function drawGuestStory(seed: number): GuestStory {
   while (occurrences.length < count) {
     const possible = EVENT_NAMES.filter((name) => isPossible({ subject }, occurrences, { name, minute }))
     const needsHarm = occurrences.length === count - 1 && occurrences.every(({ name }) => isHarmless(name))
-    const name = pick(possible.filter((each) => !needsHarm || !isHarmless(each)))
+    const special = isHousehold && random() < HOUSEHOLD_EVENT_CHANCE ? possible.filter(isOnlyInHousehold) : []
+    const name = pick(special.length > 0 ? special : possible.filter((each) => !needsHarm || !isHarmless(each)))
     occurrences.push({ name, minute })
     // The jitter keeps the events off the grid of every poll.
     minute = Number((minute + pick(listGaps(name)) + random() * 0.4).toFixed(2))
