@@ -24,6 +24,8 @@ export type HttpCall = {
   readonly tls?: TlsSettings
   /** The maximum size of the response body, 256 KiB by default. A larger response is a failure. */
   readonly maxResponseBytes?: number
+  /** If set, a larger response is cut off instead. */
+  readonly truncates?: boolean
   /**
    * Called after connecting, just before the request is sent. If it returns false, nothing is sent. Use it for requests
    * that must not arrive late. With this option, a failed request also resets the TCP connection, so that the kernel
@@ -77,12 +79,12 @@ export async function httpCall(call: HttpCall): Promise<HttpResponse | HttpFailu
   }
   const loaded = call.tls === undefined || url.protocol === 'http:' ? undefined : loadPin(call.tls)
   if (loaded?.ok === false) return httpFailure('tls', loaded.sentence, false)
-  const { body, timeoutMs, signal, canSend, onData, maxResponseBytes: maxBytes = MAX_RESPONSE_BYTES } = call
+  const { body, timeoutMs, signal, canSend, onData, truncates, maxResponseBytes: maxBytes = MAX_RESPONSE_BYTES } = call
   const pin = loaded?.pin
   let tcpSocket: Socket | undefined
   const open = () => createRequest(call, url, pin, (socket) => (tcpSocket = socket))
   const onAbandon = () => tcpSocket?.readyState === 'open' && tcpSocket.resetAndDestroy()
-  const result = await exchange(open, { body, timeoutMs, signal, canSend, onData, maxBytes, pin, onAbandon })
+  const result = await exchange(open, { body, timeoutMs, signal, canSend, onData, maxBytes, truncates, pin, onAbandon })
   if (!result.ok) return toHttpFailure(result, timeoutMs, maxBytes)
   const { statusCode = 0, headers } = result.incoming
   return {

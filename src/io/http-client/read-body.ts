@@ -5,6 +5,8 @@ import { createGunzip, gunzipSync } from 'node:zlib'
 export type BodyOptions = {
   /** The maximum size of the response body after decompression. The exchange fails if the body is larger. */
   readonly maxBytes: number
+  /** If set, a larger body is no failure, and ends after `maxBytes`. */
+  readonly truncates?: boolean
   /** If set, only the end of the body is kept: at least this many bytes, rounded up to whole chunks. */
   readonly maxTailBytes?: number
   readonly acceptsGzip?: boolean
@@ -65,8 +67,9 @@ function readStream(body: Readable, options: BodyOptions, listener: BodyListener
   body.on('error', listener.onError)
   body.on('data', (chunk: Buffer) => {
     bytes += chunk.length
-    if (bytes > maxBytes) return listener.onTooLarge()
+    if (bytes > maxBytes && !options.truncates) return listener.onTooLarge()
     chunks.push(chunk)
+    if (bytes > maxBytes) return listener.onEnd({ text: Buffer.concat(chunks, maxBytes).toString(), droppedBytes })
     while (bytes - droppedBytes - (chunks[0] as Buffer).length >= maxTailBytes) {
       droppedBytes += (chunks.shift() as Buffer).length
     }
