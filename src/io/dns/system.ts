@@ -2,6 +2,7 @@ import { ADDRCONFIG } from 'node:dns'
 import { lookup, Resolver } from 'node:dns/promises'
 
 const QUERY_TIMEOUT_MS = 2_000
+const LOCAL_NAME = 'localhost'
 
 /** Every DNS request of the program goes through this object, so that a simulation can replace its methods. */
 export const systemDns = {
@@ -21,7 +22,8 @@ export const systemDns = {
     const resolver = new Resolver({ timeout: QUERY_TIMEOUT_MS, tries })
     resolver.setServers(servers)
     return resolver.resolve4(name).catch((error) => {
-      if (getErrorCode(error) !== 'ENODATA') throw error
+      // For `localhost` only the reply matters, and a second query might get none.
+      if (getErrorCode(error) !== 'ENODATA' || name === LOCAL_NAME) throw error
       return resolver.resolve6(name)
     })
   },
@@ -31,15 +33,27 @@ export function getErrorCode(error: unknown): string {
   return (error as NodeJS.ErrnoException).code ?? 'no reason given'
 }
 
-const NO_REPLY_CODES = ['ETIMEOUT', 'ECONNREFUSED']
+/** `unknown` means that the query could not be sent. */
+export type NameServerReply = { readonly outcome: 'answered' | 'failed' | 'unknown'; readonly detail: string }
+
+/** Node has these codes for a reply without an address. Unbound's refusal of a stranger is `EBADRESP`. */
+const REPLY_CODES = ['ENODATA', 'ENOTFOUND', 'ESERVFAIL', 'EREFUSED', 'ENOTIMP', 'EFORMERR', 'EBADRESP']
 
 /**
- * Reports whether a name server does not reply, not even with an error. It answers for `localhost` by itself (RFC 6761),
- * so this works without an internet connection.
+ * Asks a name server for `localhost`, which it answers by itself (RFC 6761), so that this works without an internet
+ * connection. Any reply is an answer, even an error. `server` may have a port, as in `192.168.1.2:5335`.
  */
-export function isSilent(server: string): Promise<boolean> {
-  return systemDns.query([server], 'localhost').then(
-    () => false,
-    (error) => NO_REPLY_CODES.includes(getErrorCode(error)),
-  )
+export async function askNameServer(server: string): Promise<NameServerReply> {
+  try {
+    await systemDns.query([server], LOCAL_NAME)
+    return { outcome: 'answered', detail: 'the query was answered' }
+  } catch (error) {
+    const code = getErrorCode(error)
+    if (REPLY_CODES.includes(code)) return { outcome: 'answered', detail: `the query was answered with ${code}` }
+    if (code === 'ETIMEOUT') return { outcome: 'failed', detail: 'no reply to the query' }
+    if (code === 'ECONNREFUSED') return { outcome: 'failed', detail: 'the port is closed or unreachable' }
+    return { outcome: 'unknown', detail: `the watchdog could not send the query (${code})` }
+  }
 }
+
+export const isSilent = async (server: string) => (await askNameServer(server)).outcome === 'failed'
