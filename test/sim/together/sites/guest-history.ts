@@ -13,12 +13,16 @@ export type Phase = Period & { readonly condition: Condition; readonly by: 'faul
 /** A start or reboot by the owner that took place, or a repair that the watchdog requested by itself or for a press. */
 export type Start = { readonly atMs: number; readonly by: 'owner' | 'watchdog' | 'press' }
 
+/** The death of an application while another one of its guest is dead already. */
+export type FurtherDeath = { readonly atMs: number; readonly isAfterDns: boolean }
+
 export type GuestHistory = {
   readonly name: string
   readonly vmid: number
   /** They cover the night without a gap. */
   readonly phases: readonly Phase[]
   readonly starts: readonly Start[]
+  readonly furtherDeaths?: readonly FurtherDeath[]
   readonly consoles: readonly Period[]
   readonly mutes: readonly Period[]
   /** The guest's own backups. */
@@ -32,6 +36,8 @@ export type GuestOutage = Period & { readonly phases: readonly Phase[]; readonly
 
 /** A guest that has worked for this long has been seen to work. */
 export const SEEN_WORKING_MS = 2 * MINUTE_MS
+
+const DOWN_AFTER_MS = 6 * MINUTE_MS
 
 export const contains = ({ fromMs, toMs }: Period, atMs: number) => fromMs <= atMs && atMs <= toMs
 export const lengthOf = ({ fromMs, toMs }: Period) => toMs - fromMs
@@ -61,10 +67,16 @@ export function listOutages({ phases }: GuestHistory): GuestOutage[] {
 export const findOutage = (guest: GuestHistory, atMs: number) =>
   listOutages(guest).findLast(({ fromMs }) => fromMs <= atMs)
 
-/** Lists the phases that a failure began. A boot that does not bring a guest back is no further failure. */
+/**
+ * Lists the phases that a failure began. A boot that does not bring a guest back is no further failure, and an application
+ * that is back by itself within six minutes has not failed at all.
+ */
 export function listFailures({ phases }: GuestHistory): Phase[] {
-  return phases.filter(({ condition, by }, index) => {
+  return phases.filter((phase, index) => {
+    const { condition, by } = phase
     if (index === 0 || by !== 'fault' || condition === 'works') return false
+    const isBrief = lengthOf(phase) < DOWN_AFTER_MS && phases[index + 1]?.condition === 'works'
+    if (condition === 'application down' && isBrief) return false
     return phases[index - 1]?.condition === 'works' || ['stopped', 'hung', 'frozen'].includes(condition)
   })
 }

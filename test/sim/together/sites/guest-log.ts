@@ -1,10 +1,11 @@
-import { findApplicationFailure } from '../../../../src/lab/world/cluster/applications.ts'
+import { findApplicationFailure, findOwnFailure } from '../../../../src/lab/world/cluster/applications.ts'
 import { GUEST_BOOT_MS, getGuestSystem } from '../../../../src/lab/world/cluster/guest-system.ts'
+import type { Application } from '../../../../src/lab/world/cluster/types.ts'
 import type { Guest } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import { isBackupStorageUp } from './backups.ts'
 import type { Chronicle } from './chronicle.ts'
-import type { Condition, GuestHistory, Period, Phase, Start } from './guest-history.ts'
+import type { Condition, FurtherDeath, GuestHistory, Period, Phase, Start } from './guest-history.ts'
 import { isStartedBy } from './guest-rules.ts'
 
 /** A guest stops or boots this soon after the request that causes it, and a press is carried out this soon. */
@@ -18,6 +19,8 @@ type Entry = {
   readonly backups: Open<Period>[]
   readonly acknowledgements: Open<Period>[]
   /** When the guest's process was last seen to have started. */
+  readonly furtherDeaths: FurtherDeath[]
+  dead: readonly Application[]
   startedMs: number
   isOwnersStartExpected: boolean
   pressedAtMs: number
@@ -69,6 +72,7 @@ export class GuestLog {
       const entry = this.#entryOf(guest)
       this.#followCondition(guest, entry)
       this.#followStart(guest, entry)
+      this.#followApplications(guest, entry)
       this.#extend(entry.backups, this.isInBackup(guest))
       this.#extend(entry.acknowledgements, this.#chronicle.acknowledged.has(guest.name))
     }
@@ -106,10 +110,10 @@ export class GuestLog {
 
   historyOf(guest: Guest): GuestHistory {
     const { nowMs } = this.#site.time
-    const { phases, starts, mutes, backups, acknowledgements } = this.#entryOf(guest)
+    const { phases, starts, furtherDeaths, mutes, backups, acknowledgements } = this.#entryOf(guest)
     const consoles = this.#listConsoles(guest).map(({ startMs, endMs = nowMs }) => ({ fromMs: startMs, toMs: endMs }))
     const { name, vmid } = guest
-    return { name, vmid, phases, starts, mutes, backups, acknowledgements, consoles }
+    return { name, vmid, phases, starts, furtherDeaths, mutes, backups, acknowledgements, consoles }
   }
 
   #listConsoles({ vmid }: Guest) {
@@ -119,6 +123,7 @@ export class GuestLog {
   #entryOf(guest: Guest): Entry {
     const entry = this.#entries.get(guest) ?? {
       ...{ phases: [], starts: [], mutes: [], backups: [], acknowledgements: [] },
+      ...{ furtherDeaths: [], dead: [] },
       startedMs: guest.sinceMs,
       isOwnersStartExpected: false,
       pressedAtMs: Number.NEGATIVE_INFINITY,
@@ -143,6 +148,15 @@ export class GuestLog {
     if (last?.condition === condition) return
     entry.phases.push({ condition, by: this.#findCause(guest, condition, entry), fromMs: nowMs, toMs: nowMs })
     if (condition === 'works' && last !== undefined) this.#chronicle.acknowledged.delete(guest.name)
+  }
+
+  #followApplications(guest: Guest, entry: Entry): void {
+    const dead = guest.applications.filter((each) => findOwnFailure(guest, each) !== undefined)
+    if (entry.dead.length > 0 && dead.length > entry.dead.length) {
+      const isAfterDns = entry.dead.some(({ protocol }) => protocol === 'dns')
+      entry.furtherDeaths.push({ atMs: this.#site.time.nowMs, isAfterDns })
+    }
+    entry.dead = dead
   }
 
   #followStart(guest: Guest, entry: Entry): void {

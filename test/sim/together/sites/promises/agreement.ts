@@ -120,7 +120,7 @@ function listClaims(faces: Faces, guest: GuestHistory): Claim[] {
       .map((thing) => ({ face, thing, text: text.split('\n')[0] ?? '', works: true }))
   return [
     ...fromState('tile', 'guest', tile?.state),
-    ...(tile?.applications ?? []).flatMap((state) => fromState('tile', 'application', state)),
+    ...fromState('tile', 'application', findWorstState(tile?.applications ?? [])),
     ...troubles,
     ...(/\bup\b/.test(headline) ? fromSummary('headline', headline) : []),
     ...fromSummary('status', faces.status),
@@ -138,4 +138,10 @@ function listHistoryClaims({ atMs, history, page }: Faces, guest: GuestHistory):
   const saysBack = /back after|(?:was|were) down for/.test(newest.sentence)
   if (newest.atMs < outage.fromMs - MINUTE_MS / 2 || isFollowed || !saysBack) return []
   return [{ face: 'history', thing: findThing(newest.sentence), text: newest.sentence, works: true }]
+}
+
+/** The applications of a guest work only if all of them do. */
+function findWorstState(states: readonly string[]): string | undefined {
+  const findState = (works: boolean | undefined) => states.find((state) => WORKS_BY_STATE[state] === works)
+  return findState(false) ?? findState(undefined) ?? findState(true)
 }

@@ -12,7 +12,8 @@ type Named = Pick<GuestHistory, 'name' | 'vmid'>
 /** These texts name a guest, but do not say whether it works. */
 const OTHER_TOPICS = /backup of .* (?:failed|succeeded)|backed up|newer message/i
 const STATE_WORDS = /\b(?:down|hung|frozen|stopped|killed|removed|again|back|no sign of life|no longer)\b/
-const APPLICATION_WORDS = /\bapplications?\b|\bport \d|will be restarted|\brestart of\b/i
+const APPLICATION_WORDS =
+  /\bapplications?\b|\bport \d|will be restarted|\brestart of\b|\bname server\b|\bnot answering\b/i
 const KEEPS_FAILING =
   /keeps (?:failing|crashing)|\b(?:third|\d+(?:rd|th)) (?:time|failure)|\b\d+ times\b|restart loop|flapping/i
 

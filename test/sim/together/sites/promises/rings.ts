@@ -24,6 +24,7 @@ const RECENT_CONSOLE_MS = 60 * MINUTE_MS
 const REPAIR_MS = { usual: 15 * MINUTE_MS, 'after a restart': 10 * MINUTE_MS }
 /** From then on, promise 1 asks for a ring even if a repair is about to succeed. */
 const RING_DUE_MS = APPLICATION_DEADLINE_MS - LAG_MS
+const WITH_DNS_MS = 60 * MINUTE_MS
 const REMINDER_MS = 4 * 60 * MINUTE_MS
 
 type Scene = { readonly record: GuestRecord; readonly guest: GuestHistory; readonly ring: Note }
@@ -107,7 +108,8 @@ function isBeingRepaired(scene: Scene): boolean {
     fromMs <= ring.atMs ? 'earlier' : 'later',
   )
   // The repair of a later failure can cure this one by chance.
-  return earlier.length < 3 && !later.some(({ fromMs }) => fromMs < outage.toMs)
+  const hasSpread = guest.furtherDeaths?.some(({ atMs }) => contains(outage, atMs))
+  return earlier.length < 3 && !hasSpread && !later.some(({ fromMs }) => fromMs < outage.toMs)
 }
 
 /** The manual holds a restart back for a console, a backup job, a mute or another failed guest, and then rings. */
@@ -125,7 +127,11 @@ function hasRungEnough({ record, guest, ring }: Scene): boolean {
   const rings = record.notes
     .filter(({ channel, loudness, title }) => channel === ring.channel && loudness === 'ring' && names(title, guest))
     .filter(({ atMs }) => atMs >= outage.fromMs && atMs <= ring.atMs)
-  const furtherFailures = listFailures(guest).filter(({ fromMs }) => fromMs > outage.fromMs)
+  // The web page of a dead name server is no news for an hour.
+  const deaths = (guest.furtherDeaths ?? [])
+    .filter(({ atMs, isAfterDns }) => !isAfterDns || atMs - outage.fromMs > WITH_DNS_MS)
+    .map(({ atMs }) => ({ fromMs: atMs }))
+  const furtherFailures = [...listFailures(guest), ...deaths].filter(({ fromMs }) => fromMs > outage.fromMs)
   const lacksGround = rings.map(({ atMs, title }, index) => {
     const last = rings[index - 1]
     if (last === undefined || atMs - last.atMs >= REMINDER_MS) return false
