@@ -2183,11 +2183,12 @@ paths:
                           items:
                             type: object
                             properties:
-                              id: { type: string, description: "unique within the guest, such as `8096` or `80/health`; it never includes a query" }
+                              id: { type: string, description: "unique within the guest, such as `8096`, `80/health` or `53/udp`; it never includes a query" }
                               title: { type: string }
                               protocol:
                                 type: string
                                 enum: [ http, https, tcp ]
+                              isDns: { description: set if it is probed with a DNS query over UDP; `protocol` is then `tcp`, type: boolean, const: true }
                               origin:
                                 type: string
                                 enum: [ found, confirmed, added, configured ]
@@ -2273,7 +2274,7 @@ paths:
                         protocol:
                           default: http
                           type: string
-                          enum: [ http, https ]
+                          enum: [ http, https, tcp, dns ]
                         port: { type: integer, minimum: 1, maximum: 65535 }
                         path: { default: /, type: string, pattern: "^\\/[\\x21-\\x7e]{0,200}$" }
                         name: { type: string, pattern: "^[^\\p{C}\\p{Zl}\\p{Zp}]{1,60}$" }

@@ -4,10 +4,11 @@ import { COMMON_APPLICATIONS, explainForbiddenPort } from '../src/core/guests/ap
 
 test('the manual lists exactly the ports that a scan tries', () => {
   const manual = readFileSync(new URL('../docs/guest-details.md', import.meta.url), 'utf8')
-  const listed = [...manual.matchAll(/^- (HTTPS?): ([\d,\s]+)/gm)].flatMap(([, protocol, ports]) =>
+  const listed = [...manual.matchAll(/^- (HTTPS?|DNS): ([\d,\s]+)/gm)].flatMap(([, protocol, ports]) =>
     ports.split(',').map((port) => `${protocol.toLowerCase()} ${port.trim()}`),
   )
-  expect(listed.sort()).toEqual(COMMON_APPLICATIONS.map(({ protocol, port }) => `${protocol} ${port}`).sort())
+  const tried = COMMON_APPLICATIONS.map(({ protocol, isDns, port }) => `${isDns ? 'dns' : protocol} ${port}`)
+  expect(listed.sort()).toEqual(tried.sort())
 })
 
 test('a scan tries no port of SSH, a database or a printer', () => {

@@ -6,6 +6,7 @@ import {
   APPLICATION_PATH,
   APPLICATION_PROTOCOLS,
   APPLICATION_STATES,
+  CHECK_PROTOCOLS,
   DOWN_AFTER_MS,
   MAX_DOWN_AFTER_MS,
   RESTART_STAGES,
@@ -19,9 +20,12 @@ import { isoTimestampSchema, singleLineString } from './values.ts'
 const reasonSchema = z.object({ code: z.string(), sentence: z.string() })
 
 const applicationSchema = z.object({
-  id: z.string().describe('unique within the guest, such as `8096` or `80/health`; it never includes a query'),
+  id: z
+    .string()
+    .describe('unique within the guest, such as `8096`, `80/health` or `53/udp`; it never includes a query'),
   title: z.string(),
   protocol: z.enum(APPLICATION_PROTOCOLS),
+  isDns: z.literal(true).optional().describe('set if it is probed with a DNS query over UDP; `protocol` is then `tcp`'),
   origin: z.enum(APPLICATION_ORIGINS),
   state: z
     .enum(APPLICATION_STATES)
@@ -94,7 +98,7 @@ const nameSchema = z.string().regex(APPLICATION_NAME.pattern, APPLICATION_NAME.m
 const additionSchema = z
   .strictObject({
     do: z.literal('add'),
-    protocol: z.enum(['http', 'https']).default('http'),
+    protocol: z.enum(CHECK_PROTOCOLS).default('http'),
     port: z.int('expected a number from 1 to 65535').min(1).max(65_535),
     path: z.string().regex(APPLICATION_PATH.pattern, APPLICATION_PATH.message).default('/'),
     name: nameSchema.optional(),
@@ -102,6 +106,8 @@ const additionSchema = z
   .superRefine((endpoint, context) => {
     const message = explainForbiddenPort(endpoint)
     if (message !== undefined) context.addIssue({ code: 'custom', path: ['port'], message })
+    if (!endpoint.protocol.startsWith('http') && endpoint.path !== '/')
+      context.addIssue({ code: 'custom', path: ['path'], message: `a ${endpoint.protocol} check has no path` })
   })
 
 const applicationIdSchema = singleLineString(600).describe('the ID of one of the guest’s applications')

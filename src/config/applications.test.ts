@@ -28,6 +28,8 @@ test.each([
   ['{ port: 2283 }', { id: '2283', protocol: 'http', port: 2283, path: '/', isEssential: false }],
   ['{ name: Immich, port: 80, path: /ping, essential: true }', { id: '80/ping', name: 'Immich', isEssential: true }],
   ['{ port: 5432, protocol: tcp }', { protocol: 'tcp', port: 5432 }],
+  ['{ protocol: dns }', { id: '53/udp', protocol: 'tcp', isDns: true, port: 53 }],
+  ['{ protocol: dns, port: 5335 }', { id: '5335/udp', isDns: true }],
   ['{ url: "https://a.test/up?key=k" }', { id: 'a.test:443/up', protocol: 'https', host: 'a.test', path: '/up?key=k' }],
   ['{ url: "http://[fd00::5]/a b" }', { protocol: 'http', host: 'fd00::5', port: 80, path: '/a%20b' }],
 ])('the check %s becomes an application, and turns on neither discovery nor restarts', (check, application) => {
@@ -59,6 +61,8 @@ test.each([
   ['{ name: Immich }', '[0]: specify a port or a url'],
   ['{ url: "http://a.test", port: 81 }', '[0]: a url already has its port'],
   ['{ port: 1883, protocol: tcp, path: / }', '[0]: a tcp check has no path'],
+  ['{ protocol: dns, path: / }', '[0]: a dns check has no path'],
+  ['{ protocol: dns }, { protocol: dns, port: 53 }', ': two checks have the same port'],
   ['{ port: 80, path: ping }', '[0].path: the path must start with /'],
   ['{ port: 80, path: "/a\\r\\nb" }', '[0].path: the path must start with /'],
   ['{ port: 80, name: "a\\nb" }', '[0].name: expected one line'],

@@ -1,7 +1,8 @@
 import type { Hold } from '../core/codes.ts'
 import type { ApplicationChoice, ChoiceFailure, RingAnswer } from '../core/guests/applications/choices.ts'
+import type { PortCheck } from '../core/guests/applications/ports.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
-import type { FirstScanProgress } from '../core/state/features/applications.ts'
+import type { ApplicationReply, FirstScanProgress } from '../core/state/features/applications.ts'
 import type { GuestOrderRequest } from './guest-orders.ts'
 import type { OrderResponse } from './updates.ts'
 
@@ -21,6 +22,8 @@ export interface ApplicationChoices {
   confirmAll(by: string): ChoiceOutcome
   answer(answers: readonly (GuestOrderRequest & RingAnswer)[], by: string): ChoiceOutcome
   allowRestarts(guests: readonly GuestOrderRequest[], by: string): ChoiceOutcome
+  /** Probes once what the operator is about to add. */
+  tryCheck(request: GuestOrderRequest, check: PortCheck): Promise<ApplicationReply>
   previewRestart(request: GuestOrderRequest): Promise<RestartPreview>
   /** Resolves once Proxmox has accepted the reboot. The restart is then followed like an automatic one. */
   restart(request: GuestOrderRequest & { readonly by: string }): Promise<OrderResponse>

@@ -88,6 +88,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
       policy: () => ({ discovers: false, guests: new Map() }),
       facts: () => ({}),
       probe: async () => new Map(),
+      readTitle: async () => '',
       listTakenAddresses: () => ({ reserved: new Set(), otherClusters: new Set() }),
       readAnnouncement: () => undefined,
     },

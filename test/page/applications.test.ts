@@ -1,4 +1,5 @@
 // These tests share one lab and run in order.
+
 import { expect, test, vi } from 'vitest'
 import { PAGE_PATHS } from '../../src/api/page.ts'
 import { ROUTES } from '../../src/api/routes.ts'
@@ -9,6 +10,7 @@ import { GuestProbes } from '../../src/engine/guests/probes.ts'
 import { buildApplicationList } from '../../src/http/page/application-rows.ts'
 import { findGuests } from '../../src/http/page/guests.ts'
 import { getCheckContext } from '../../src/http/views/cluster-models.ts'
+import { startPages } from '../../src/io/http-client/start-page.ts'
 import { accessibilityProblems } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
 import { act, button, card, confirm, dialog, link, row, shows, useSite, watchForNotice } from './visits.ts'
@@ -23,6 +25,7 @@ vi.spyOn(ApplicationProbes.prototype, 'probe').mockImplementation(async (targets
   const reply = (port: number) => (port === 80 ? redirect : answer)
   return new Map(targets.map((target) => [target, openPorts.has(target.port) ? reply(target.port) : refusal]))
 })
+vi.spyOn(startPages, 'readTitle').mockResolvedValue('')
 vi.spyOn(GuestProbes.prototype, 'probe').mockResolvedValue({ responded: [], unresponsive: [] })
 
 const { site, visit, showsLater } = useSite({
@@ -126,6 +129,26 @@ test('on a phone, an operator confirms an application and adds another, but not 
   await act(applications, 'Add')
   await showsLater(applications, 'Wiki up')
   expect(await link(applications, 'Wiki').getAttribute('href')).toBe('http://192.0.2.103:7000/')
+})
+
+test('a DNS check that fails says why, and is added all the same', async () => {
+  const page = await visit('#/guest/103', { as: 'admin' })
+  const applications = card(page, 'Applications')
+  await applications.getByText('Add a port or path').click()
+  await applications.getByLabel('Protocol').selectOption('DNS')
+  expect([
+    await applications.getByLabel('Port', { exact: true }).inputValue(),
+    await applications.getByLabel('Path').count(),
+  ]).toEqual(['53', 0])
+  await button(applications, 'Add').click()
+  await shows(dialog(page), /DNS \(port 53\/udp\)/)
+  await shows(dialog(page), 'The check fails now: connection refused.')
+  await confirm(page, 'Add')
+  await showsLater(applications, 'DNS failing')
+  await row(applications, 'DNS')
+    .getByLabel(/^Details/)
+    .click()
+  await act(row(applications, 'DNS'), 'Delete')
 })
 
 test('the link in the message about a missing application leads to "Stop watching", which can be undone', async () => {

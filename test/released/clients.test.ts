@@ -16,8 +16,8 @@ import { openSite } from '../sim/together/open-faults/known-failure.ts'
 import { listSchemaBreaks } from './schema-breaks.ts'
 import { missingRelease, unpackRelease } from './unpack.ts'
 
-/** These are the releases 0.4.0 to 0.8.0. */
-const RELEASES = ['3271dc6', '19f03a5', 'ccb64a9', 'c6ecbc5', '40b3091']
+/** These are the releases 0.4.0 to 0.9.0. */
+const RELEASES = ['3271dc6', '19f03a5', 'ccb64a9', 'c6ecbc5', '40b3091', 'dd55414']
 
 const folder = mkdtempSync(join(tmpdir(), 'clients-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))

@@ -14,18 +14,23 @@ export type LabEndpoint = {
  * machine, and even a dead guest would reply to a ping.
  */
 export function createGuestAccess(endpoints: readonly LabEndpoint[]): GuestAccess {
-  const findEndpoint = (target: ApplicationTarget) =>
-    endpoints.find(({ address, port, apparentPort = port }) => address === target.host && apparentPort === target.port)
+  const forward = (target: ApplicationTarget) => {
+    const endpoint = endpoints.find(
+      ({ address, port, apparentPort = port }) => address === target.host && apparentPort === target.port,
+    )
+    return endpoint === undefined || target.isDns ? undefined : { ...target, port: endpoint.port }
+  }
   return {
     addresses: new Set(endpoints.map(({ address }) => address)),
     ping: async () => ({ responded: [], unresponsive: [] }),
+    forward,
     async probe(targets, send) {
       const replies = new Map<ApplicationTarget, ApplicationReply>()
       const originals = new Map<ApplicationTarget, ApplicationTarget>()
       for (const target of targets) {
-        const endpoint = findEndpoint(target)
-        if (endpoint === undefined) replies.set(target, refuse(target))
-        else originals.set({ ...target, port: endpoint.port }, target)
+        const forwarded = forward(target)
+        if (forwarded === undefined) replies.set(target, refuse(target))
+        else originals.set(forwarded, target)
       }
       for (const [sent, reply] of await send([...originals.keys()])) replies.set(originals.get(sent) ?? sent, reply)
       return replies

@@ -22,6 +22,8 @@ export type GuestAccess = {
   /** The addresses at which applications may be probed although they are not private. */
   readonly addresses: ReadonlySet<string>
   readonly ping: GuestMonitorDeps['probe']
+  /** Returns the target at which an application is really reached, or undefined if nothing may be sent to it. */
+  readonly forward: (target: ApplicationTarget) => ApplicationTarget | undefined
   readonly probe: (targets: readonly ApplicationTarget[], send: SendProbes) => ReturnType<SendProbes>
 }
 

@@ -7,6 +7,7 @@ import { DEFAULT_POLL_MS } from '../../core/cluster/freshness.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { getDependencies, isWatchdogGuest } from '../../core/dependencies/queries.ts'
+import { formatHostAndPort, toApplication } from '../../core/guests/applications/ports.ts'
 import { isStallExplainedBySite } from '../../core/guests/hang-report.ts'
 import { findGlobalResetBlocker } from '../../core/guests/recover.ts'
 import { isPossiblyBeingPatched } from '../../core/patching/inventory.ts'
@@ -24,6 +25,8 @@ import { GuestMonitor } from '../../engine/guests/monitor.ts'
 import { GuestOrderService } from '../../engine/guests/orders.ts'
 import { findHostForGuest, GuestProbes } from '../../engine/guests/probes.ts'
 import { GuestRemedyService } from '../../engine/guests/remedies.ts'
+import { askNameServer } from '../../io/dns/system.ts'
+import { startPages } from '../../io/http-client/start-page.ts'
 import type { ApplicationChoices } from '../../ports/applications.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { GuestOrderRequest } from '../../ports/guest-orders.ts'
@@ -63,7 +66,7 @@ export class GuestService {
   readonly #deps: GuestServiceDeps
   readonly #runningMonitors = new Map<ClusterWatch, RunningMonitor>()
   readonly #probes: GuestProbes
-  readonly #applicationProbes = new ApplicationProbes({ http, https, tcp })
+  readonly #applicationProbes = new ApplicationProbes({ http, https, tcp }, askNameServer)
   readonly applicationChoices: ApplicationChoices = {
     choose: ({ cluster, guest, by }, choice) =>
       this.getMonitor(cluster)?.applications.choose(guest, choice, by) ??
@@ -89,6 +92,11 @@ export class GuestService {
     allowRestarts: (requests, by) => {
       const found = this.#findTargets(requests)
       return found.ok ? allowRestarts(found.targets, { ...this.#deps, journal: this.#deps }, by) : found
+    },
+    tryCheck: async (request, check) => {
+      const found = this.#findGuest(request)
+      if (!found.ok) return { outcome: 'unknown', detail: found.sentence }
+      return found.monitor.checker.tryOut(found.guest, toApplication(check))
     },
     previewRestart: async (request) => {
       const found = this.#findGuest(request)
@@ -186,6 +194,13 @@ export class GuestService {
       facts: () => getCheckInputs(cluster)?.evidence ?? {},
       getCheckInputs: () => getCheckInputs(cluster),
       probe: (targets) => guestAccess?.probe(targets, send) ?? send(targets),
+      async readTitle(target) {
+        const reached = guestAccess === undefined ? target : guestAccess.forward(target)
+        return (
+          reached &&
+          startPages.readTitle(`${reached.protocol}://${formatHostAndPort(reached.host, reached.port)}/`, signal)
+        )
+      },
       labAddresses: guestAccess?.addresses,
       listTakenAddresses: (model) => {
         const others = this.#monitors().flatMap(({ deps }) => (deps.watch.cluster === cluster ? [] : deps.model()))

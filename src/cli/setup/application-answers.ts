@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises'
 import type { GuestApplicationsView } from '../../api/applications.ts'
 import { formatCount } from '../../core/format.ts'
-import { describeUnanswered } from '../../core/guests/applications/wording.ts'
+import { DNS_RESTART_RULE, describeUnanswered } from '../../core/guests/applications/wording.ts'
 import { MINUTE_MS } from '../../core/time.ts'
 import type { Client, Reply } from '../client.ts'
 import { requesterName } from '../orders.ts'
@@ -111,6 +111,8 @@ async function askWhichRestart(session: SetupSession, guests: readonly GuestAppl
     'plain',
     'A reboot cures many a dead application. The watchdog can try one before it rings, five minutes after a warning. It leaves a guest alone while another of its applications still answers, unless you mark the dead one as essential on the page.',
   )
+  if (candidates.some(({ applications }) => applications.some(({ isDns }) => isDns)))
+    dialogue.print('plain', DNS_RESTART_RULE)
   const allowed = await dialogue.multiselect(
     'Which guests may be restarted first, before you are rung?',
     candidates.map((view) => ({ value: toGuestKey(view), label: labelGuest(session, view) })),

@@ -1,10 +1,16 @@
 import { z } from 'zod'
-import { explainForbiddenPort, getApplicationId } from '../../core/guests/applications/ports.ts'
+import {
+  DNS_PORT,
+  explainForbiddenPort,
+  getApplicationId,
+  type PortCheck,
+  toPortEndpoint,
+} from '../../core/guests/applications/ports.ts'
 import {
   APPLICATION_NAME,
   APPLICATION_PATH,
-  APPLICATION_PROTOCOLS,
   type ApplicationEndpoint,
+  CHECK_PROTOCOLS,
   DOWN_AFTER_MS,
   MAX_DOWN_AFTER_MS,
 } from '../../core/state/features/applications.ts'
@@ -14,11 +20,11 @@ import { section } from './section.ts'
 const MAX_GUESTS = 5_000
 const MAX_CHECKS = 64
 
-type CheckTarget = Partial<Omit<ApplicationEndpoint, 'host'>> & { readonly url?: string }
+type CheckTarget = Partial<PortCheck> & { readonly url?: string }
 
-export function toEndpoint({ url, protocol = 'http', port = 80, path = '/' }: CheckTarget): ApplicationEndpoint {
+export function toEndpoint({ url, protocol = 'http', port, path = '/' }: CheckTarget): ApplicationEndpoint {
   const parsed = url === undefined ? null : URL.parse(url)
-  if (parsed === null) return { protocol, port, path }
+  if (parsed === null) return toPortEndpoint({ protocol, port: port ?? (protocol === 'dns' ? DNS_PORT : 80), path })
   const isSecure = parsed.protocol === 'https:'
   return {
     protocol: isSecure ? 'https' : 'http',
@@ -30,10 +36,10 @@ export function toEndpoint({ url, protocol = 'http', port = 80, path = '/' }: Ch
 
 function findCheckError(check: CheckTarget): string | undefined {
   const { url, port, protocol, path } = check
-  if (url === undefined && port === undefined) return 'specify a port or a url'
+  if (url === undefined && port === undefined && protocol !== 'dns') return 'specify a port or a url'
   if (url !== undefined && (port ?? protocol ?? path) !== undefined)
     return 'a url already has its port, protocol and path'
-  if (protocol === 'tcp' && path !== undefined) return 'a tcp check has no path'
+  if ((protocol === 'tcp' || protocol === 'dns') && path !== undefined) return `a ${protocol} check has no path`
   const { username, password } = URL.parse(url ?? '') ?? {}
   if (username || password) return 'remove the login from the url; a login page counts as an answer'
   const endpoint = toEndpoint(check)
@@ -43,7 +49,9 @@ function findCheckError(check: CheckTarget): string | undefined {
 
 /** A check without a port or a valid URL has an error of its own, and must not be taken for one of port 80. */
 function areDistinct(checks: readonly CheckTarget[]): boolean {
-  const complete = checks.filter(({ port, url = '' }) => port !== undefined || URL.canParse(url))
+  const complete = checks.filter(
+    ({ port, protocol, url = '' }) => port !== undefined || protocol === 'dns' || URL.canParse(url),
+  )
   return new Set(complete.map((check) => getApplicationId(toEndpoint(check)))).size === complete.length
 }
 
@@ -55,12 +63,12 @@ const checkSchema = section({
     .regex(APPLICATION_NAME.pattern, APPLICATION_NAME.message)
     .optional()
     .describe('The name in messages.'),
-  port: port().optional().describe('A port at the guest’s own address.'),
+  port: port().optional().describe('A port at the guest’s own address. Default for `dns`: 53.'),
   protocol: z
-    .enum(APPLICATION_PROTOCOLS)
+    .enum(CHECK_PROTOCOLS)
     .optional()
     .describe(
-      'How to probe the port. `tcp` only opens a connection. Default: http, or https if only that gets a response.',
+      'How to probe the port. `tcp` only opens a connection, and `dns` asks for `localhost` over UDP. Default: http, or https if only that gets a response.',
     ),
   path: z
     .string()
@@ -109,7 +117,7 @@ export const applicationsSchema = section({
     .boolean()
     .optional()
     .describe(
-      'Try the common web ports of each running guest, and watch those that have answered for an hour. Default: false.',
+      'Try the common web ports and the DNS port of each running guest, and watch those that have answered for an hour. Default: false.',
     ),
   guests: z.array(guestSchema).max(MAX_GUESTS).prefault([]).describe('Checks and restarts for single guests.'),
 })

@@ -504,6 +504,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     logins: 'omit',
     protocols: 'omit',
     mutePorts: 'omit',
+    titleNames: 'omit',
     run: 'omit',
     down: 'omit',
     history: 'omit',
@@ -633,7 +634,7 @@ const RESET: Rule<RecordedReset> = {
   ...codes('heldBy'),
   target: { ...keep('patching'), ...keys('node', 'host', 'guestHost') },
   evidence: {
-    ...keep('isExcluded', 'now', 'mayRestart', 'recentRestarts', 'isOrdered', 'isInterrupted'),
+    ...keep('isExcluded', 'now', 'mayRestart', 'recentRestarts', 'isOrdered', 'isInterrupted', 'isNameServer'),
     applications: keep(
       'isDown',
       'isOverdue',
@@ -641,6 +642,8 @@ const RESET: Rule<RecordedReset> = {
       'isCause',
       'isAnswering',
       'isEssential',
+      'isDns',
+      'redirectsTo',
       'isInGuest',
       'hasAnsweredInThisRun',
       'wasUnavailable',

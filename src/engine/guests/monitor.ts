@@ -43,7 +43,7 @@ export class GuestMonitor {
   readonly applications: ApplicationTracker
   readonly restarts: ApplicationRestarts
   readonly outages: OutageRecorder
-  readonly #checker: ApplicationChecker
+  readonly checker: ApplicationChecker
   readonly #signs: LifeSignWatcher
   #recovery: GuestRecovery
   #lastTurn: Promise<unknown> = Promise.resolve()
@@ -61,8 +61,8 @@ export class GuestMonitor {
     this.deps = deps
     this.guestStates = new GuestTracker(deps)
     this.applications = new ApplicationTracker(deps, this.guestStates)
-    this.#checker = new ApplicationChecker(deps, this.applications)
-    this.restarts = new ApplicationRestarts(deps, this.applications, this.#checker, this.guestStates)
+    this.checker = new ApplicationChecker(deps, this.applications)
+    this.restarts = new ApplicationRestarts(deps, this.applications, this.checker, this.guestStates)
     this.outages = new OutageRecorder(this.guestStates, this.applications)
     this.#signs = new LifeSignWatcher(deps, this.guestStates, this.applications)
     this.#recovery = new GuestRecovery(deps, this.guestStates, this.applications)
@@ -100,7 +100,7 @@ export class GuestMonitor {
     if (!this.isLeader) return this.applications.followLeader()
     const surroundings = this.applications.getSurroundings()
     if (this.applications.firstScan.holdsRound(surroundings)) return
-    const guests = await this.#checker.runRound(surroundings)
+    const guests = await this.checker.runRound(surroundings)
     if (this.deps.signal.aborted || !this.isLeader) return this.applications.forgetAll()
     await this.restarts.step(guests, surroundings)
     this.outages.followFailures(guests, surroundings)

@@ -5,9 +5,12 @@ import { isApplicationAlert } from '../../core/alert-catalog/guest-conditions.ts
 import { isAlert } from '../../core/alert-catalog/names.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import { indexGuestsById } from '../../core/cluster/guest-state.ts'
-import { formatGuestName } from '../../core/format.ts'
-import { formatApplication, getApplicationId } from '../../core/guests/applications/ports.ts'
+import { capitalize, formatGuestName, stripFinalPeriod } from '../../core/format.ts'
+import { withName } from '../../core/guests/applications/names.ts'
+import { formatApplication, toApplication } from '../../core/guests/applications/ports.ts'
+import { DNS_RESTART_RULE } from '../../core/guests/applications/wording.ts'
 import { chooseGuestRemedy, isCancellable } from '../../core/guests/remedies.ts'
+import type { Application, ApplicationReply } from '../../core/state/features/applications.ts'
 import { getEffectiveMode } from '../../core/state/initial.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Daemon } from '../../ports/daemon.ts'
@@ -37,8 +40,8 @@ export function findApplicationRemedy(state: State, incident: Incident): AlertRo
     return isPending ? { order: 'cancel-restart', id: incident.id, name: `${cluster}/${guest}` } : undefined
   }
   const application = record?.applications.find((each) => each.id === id && !each.isIgnored)
-  if (application?.origin !== 'found') return undefined
-  const name = `${formatApplication(application)} in guest ${vmid}`
+  if (record === undefined || application?.origin !== 'found') return undefined
+  const name = `${formatApplication(withName(record, application))} in guest ${vmid}`
   return { order: 'choose-application', cluster, guest, name, choice: { do: 'stop-watching', id: application.id } }
 }
 
@@ -79,7 +82,10 @@ export function previewRestartCancellation(state: State, incident: Incident): Pr
   }
 }
 
-export function previewApplicationChoice(daemon: Daemon, request: ApplicationChoiceRequest): PreviewDetails {
+export async function previewApplicationChoice(
+  daemon: Daemon,
+  request: ApplicationChoiceRequest,
+): Promise<PreviewDetails> {
   const { choice } = request
   const view = findView(daemon, request)
   if (view === undefined) return refuseUnknownGuest(request)
@@ -88,10 +94,8 @@ export function previewApplicationChoice(daemon: Daemon, request: ApplicationCho
     return { will: [`${view.title} will no longer be restarted when its applications are down.`] }
   }
   if (choice.do === 'add') {
-    const title = formatApplication({ ...choice, id: getApplicationId(choice), origin: 'added' })
-    return {
-      will: [`The watchdog will probe ${title} in ${view.title} about once a minute.`, describeRing(view.downAfterMs)],
-    }
+    const reply = await daemon.applicationChoices?.()?.tryCheck(request, choice)
+    return previewAddition(view, withName({}, toApplication(choice)), reply)
   }
   const application = view.applications.find(({ id }) => id === choice.id)
   if (application === undefined)
@@ -124,6 +128,26 @@ export function previewApplicationChoice(daemon: Daemon, request: ApplicationCho
   }
 }
 
+/** A check that fails can be stored all the same, because its application may only be off for now. */
+function previewAddition(
+  view: GuestApplicationsView,
+  application: Application,
+  reply?: ApplicationReply,
+): PreviewDetails {
+  const { outcome = 'unknown', detail = '' } = reply ?? {}
+  const reason = stripFinalPeriod(detail)
+  const will = [
+    `The watchdog will probe ${formatApplication(application)} in ${view.title} about once a minute.`,
+    describeRing(view.downAfterMs),
+  ]
+  if (outcome === 'answered') return { will: [`The check works: ${reason}.`, ...will], facts: outcome }
+  const warning =
+    outcome === 'failed'
+      ? `The check fails now: ${reason}. Correct it, or add it all the same if the application will start soon.`
+      : `The check could not be tried. ${capitalize(reason)}.`
+  return { will, against: [warning], facts: outcome }
+}
+
 function previewUndoneConfirmation(subject: string, { state, isEssential }: ApplicationView): PreviewDetails {
   return {
     will: [
@@ -154,6 +178,7 @@ function previewRestartConsent(state: State, subject: string, views: readonly Gu
   return {
     will: [
       `${subject} will be rebooted cleanly if all its watched applications are down, or an essential one is.`,
+      ...(views.some(({ applications }) => applications.some(({ isDns }) => isDns)) ? [DNS_RESTART_RULE] : []),
       'You will be warned five minutes ahead, also in quiet hours. Acknowledging that warning cancels the restart.',
       'It will be restarted once for each outage, and at most three times a day.',
     ],

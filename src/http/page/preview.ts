@@ -145,7 +145,7 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
     case 'restart-guest':
       return ['restartGuest', await previewRestart(daemon, action)]
     case 'choose-application':
-      return ['chooseApplication', previewApplicationChoice(daemon, action)]
+      return ['chooseApplication', await previewApplicationChoice(daemon, action)]
     case 'confirm-applications':
       return [
         'confirmApplications',

@@ -84,6 +84,7 @@ export function toApplicationView(
     id,
     title,
     protocol,
+    isDns: application.isDns,
     origin,
     state,
     isEssential,

@@ -21,7 +21,10 @@ const STAGE_NOTES = {
 const PROTOCOL_OPTIONS = [
   ['http', 'HTTP'],
   ['https', 'HTTPS'],
+  ['tcp', 'TCP'],
+  ['dns', 'DNS'],
 ] as const
+const DNS_PORT = '53'
 
 /** Shows the applications of one guest, with the operator's choices. */
 export function GuestApplications({ view, overview }: Props & { overview: Overview }) {
@@ -87,13 +90,18 @@ function RestartConsent({ view }: Props) {
 }
 
 function AddForm({ view }: Props) {
-  const [protocol, setProtocol] = useState<'http' | 'https'>('http')
+  const [protocol, setProtocol] = useState<(typeof PROTOCOL_OPTIONS)[number][0]>('http')
   const [port, setPort] = useState('')
   const [path, setPath] = useState('')
   const [name, setName] = useState('')
+  const hasPath = protocol.startsWith('http')
+  const chooseProtocol = (chosen: typeof protocol) => {
+    setProtocol(chosen)
+    if (chosen === 'dns' && port === '') setPort(DNS_PORT)
+  }
   const propose = (event: Event) => {
     event.preventDefault()
-    const endpoint = { protocol, port: Number(port), path: path.trim() || '/' }
+    const endpoint = { protocol, port: Number(port), path: (hasPath && path.trim()) || '/' }
     proposeAction(toAction(view, { do: 'add', ...endpoint, name: name.trim() || undefined }))
   }
   return (
@@ -106,10 +114,10 @@ function AddForm({ view }: Props) {
               label="Protocol"
               value={protocol}
               options={PROTOCOL_OPTIONS}
-              onChange={setProtocol}
+              onChange={chooseProtocol}
             />
             <TextField label="Port" required value={port} onChange={setPort} />
-            <TextField label="Path" placeholder="/" value={path} onChange={setPath} />
+            {hasPath && <TextField label="Path" placeholder="/" value={path} onChange={setPath} />}
             <TextField label="Name (optional)" value={name} onChange={setName} />
           </div>
           <button type="submit" aria-haspopup="dialog">

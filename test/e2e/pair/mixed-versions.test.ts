@@ -13,6 +13,8 @@ import { SteadyClock } from '../site/steady-clock.ts'
 import { PairSite } from './pair-site.ts'
 
 const RELEASE = '3772619'
+/** This is 0.9.0, the last release without DNS checks. */
+const WITHOUT_DNS = 'dd55414'
 const PACE = 12
 /** Twenty real seconds, within which the leader must have disarmed HA and stopped. */
 const DISARM_MS = 240_000
@@ -21,8 +23,8 @@ const reason = missingPeers('etcd') ?? missingRelease(RELEASE)
 if (reason !== undefined) console.warn(`skipped: a pair of mixed versions: ${reason}`)
 
 /** Unpacks the release into `directory`, and returns the class that runs its daemon. */
-async function importRelease(directory: string): Promise<typeof InProcess> {
-  unpackRelease(RELEASE, directory, ['src', 'test/e2e/site'])
+async function importRelease(directory: string, commit = RELEASE): Promise<typeof InProcess> {
+  unpackRelease(commit, directory, ['src', 'test/e2e/site'])
   return (await import(join(directory, 'test/e2e/site/in-process.ts'))).InProcess
 }
 
@@ -118,5 +120,47 @@ test.skipIf(reason)(
     expect((await oldAgain.reports(['guest-hung', 'guest-recovering'])).sentence).toContain(
       'reset 2 times in the last 24 hours',
     )
+  },
+)
+
+test.skipIf(reason ?? missingRelease(WITHOUT_DNS))(
+  `${WITHOUT_DNS} takes over a guest with a DNS check in act mode, and hands that check back`,
+  async (context) => {
+    const clusters = [{ name: 'main', nodes: [{ host: 'pve1' }], guests: [{ vmid: 102, name: 'dns', node: 'pve1' }] }]
+    const site = await openSite(context, { spec: { ...homeLab(), clusters } })
+    const etcd = await Etcd.open()
+    context.onTestFinished(() => etcd.close())
+    configure(site)
+    const pair = new PairSite(site, [etcd.url])
+    const Released = await importRelease(join(site.directory, WITHOUT_DNS), WITHOUT_DNS)
+    const running = new Set<InProcess>()
+    context.onTestFinished(() => Promise.all([...running].map((each) => each.stop())))
+    const choose = ({ daemon }: InProcess, choice) =>
+      daemon.applicationChoices()?.choose({ cluster: 'main', guest: 'qemu/102', by: 'anna' }, choice).ok
+    const listStored = ({ daemon }: InProcess) => daemon.state().guestApplications['main/qemu/102']?.applications
+
+    async function start(version: typeof InProcess, number: number) {
+      const instance = await version.start(pair.configure(number), new PacedClock(1))
+      running.add(instance)
+      await expect.poll(() => instance.daemon.pair?.status().leader?.since).toBeDefined()
+      return instance
+    }
+
+    async function handOver(leader: InProcess, successor: InProcess) {
+      await expect.poll(() => listStored(successor)).toEqual(listStored(leader))
+      running.delete(leader)
+      await leader.stop()
+      await expect.poll(() => successor.daemon.pair?.status().role).toBe('leader')
+      expect(successor.daemon.state().meta.meta?.forcedDryRun).toBeUndefined()
+    }
+
+    const current = await start(InProcess, 1)
+    await expect.poll(() => choose(current, { do: 'add', protocol: 'dns', port: 53, path: '/' })).toBe(true)
+    const old = await start(Released, 2)
+    await handOver(current, old)
+    await expect.poll(() => choose(old, { do: 'rename', id: '53/udp', name: 'Pi-hole' })).toBe(true)
+    const currentAgain = await start(InProcess, 1)
+    await handOver(old, currentAgain)
+    expect(listStored(currentAgain)).toMatchObject([{ id: '53/udp', isDns: true, name: 'Pi-hole' }])
   },
 )

@@ -42,6 +42,8 @@ export class Site {
   readonly api: PveApi
   /** How often each target was probed, such as `http://192.0.2.20:8096/` or `tcp://192.0.2.20:1883`. Pings are left out. */
   readonly probed = new Map<string, number>()
+  /** The start pages that were read for their titles, such as `http://192.0.2.20:8096/`. */
+  readonly titleRequests: string[] = []
   readonly nodes: SimulatedNodes
   readonly network = new Network(this)
   readonly etcd = new EtcdModel(() => this.time.nowMs)

@@ -14,6 +14,10 @@ import { tcp } from '../../../src/drivers/probes/tcp.ts'
 import { systemDns } from '../../../src/io/dns/system.ts'
 import type { Wires } from './wires.ts'
 
+/** `compare` also plays releases that read no titles. */
+const START_PAGE = new URL('../../../src/io/http-client/start-page.ts', import.meta.url)
+const { startPages } = fs.existsSync(START_PAGE) ? await import('../../../src/io/http-client/start-page.ts') : {}
+
 /** The address of every name. */
 export const PUBLIC_ADDRESS = '203.0.113.7'
 
@@ -54,6 +58,7 @@ export class Sockets {
     this.replace(systemDns, 'servers', () => [])
     this.replace(systemDns, 'lookup', async () => [PUBLIC_ADDRESS])
     this.replace(systemDns, 'query', () => Promise.reject(dnsError('ECONNREFUSED')))
+    if (startPages) this.replace(startPages, 'readTitle', async (url: string) => this.current.readTitle(url))
     // Wake-on-LAN is the only use of UDP here. Its broadcast must never reach the network of the test's machine.
     this.replace(dgram, 'createSocket', (() => {
       const wires = this.current

@@ -134,6 +134,17 @@ export class Wires {
     }
   }
 
+  readTitle(url: string): string | undefined {
+    const { protocol, hostname, port: givenPort } = new URL(url)
+    const [kind, usualPort] = protocol === 'https:' ? (['https', 443] as const) : (['http', 80] as const)
+    const [address, port] = [hostname.replace(/^\[|\]$/g, ''), Number(givenPort || usualPort)]
+    this.#site.titleRequests.push(url)
+    const { guest } = findAddressOwner(this.#site.cluster, address)
+    if (guest === undefined || !this.#site.network.reaches(address)) return undefined
+    const { httpStatus = 500 } = simulatePortProbe(this.#site.world, this.#site.cluster, guest, kind, port)
+    return httpStatus >= 500 ? undefined : (guest.applications.find((each) => each.port === port)?.title ?? '')
+  }
+
   /** Delivers a Wake-on-LAN packet for a MAC address in hexadecimal. The broadcast does not leave the subnet. */
   async wake(mac: string): Promise<void> {
     const { cluster, network } = this.#site

@@ -36,11 +36,14 @@ const listUnwatchedGuests = (context: ClusterContext) =>
     notWatched === undefined || guest.running === false ? [] : { guest, reason: notWatched.code },
   )
 
+const isPortOnly = ({ protocol, isDns }: ApplicationStatus) => protocol === 'tcp' && !isDns
+
 const SHALLOW_ANSWER_NAMES = { redirect: 'a redirect', login: 'a login prompt' } as const
 
 /** Describes the last probe for a screen, and points out if its success says little about the application. */
-export function describeLastProbe({ protocol, detail, watchesOnly }: ApplicationStatus): string | undefined {
-  const part = protocol === 'tcp' ? 'the port' : watchesOnly && SHALLOW_ANSWER_NAMES[watchesOnly]
+export function describeLastProbe(application: ApplicationStatus): string | undefined {
+  const { detail, watchesOnly } = application
+  const part = isPortOnly(application) ? 'the port' : watchesOnly && SHALLOW_ANSWER_NAMES[watchesOnly]
   return part !== undefined && detail !== undefined ? `${stripFinalPeriod(detail)}; only ${part} is watched` : detail
 }
 
@@ -92,7 +95,7 @@ export function countApplications(contexts: readonly ClusterContext[]): Applicat
   return {
     watched: watched.length,
     unanswered: reports.flatMap(listConfirmableIds).length || undefined,
-    portOnly: watched.filter(({ protocol }) => protocol === 'tcp').length,
+    portOnly: watched.filter(isPortOnly).length,
     redirectOrLoginOnly:
       watched.filter(({ protocol, watchesOnly }) => protocol !== 'tcp' && watchesOnly).length || undefined,
     down: watched.filter(({ state }) => state === 'down').length,

@@ -105,7 +105,9 @@ function adviseWithoutRestart(
 /** A restart loop alone never restarts a guest, whether or not the application is essential. */
 function lacksEssentialMark(reported: ReportedGuest): boolean {
   const dead = listDown(reported).filter(({ down }) => !down?.isLooping)
-  const isAnyUp = reported.applications.some(({ state }) => state === 'up')
+  const isAnyUp = reported.applications.some(
+    ({ state, isDns, isRedirectToDeadPort }) => state === 'up' && !isDns && !isRedirectToDeadPort,
+  )
   return isAnyUp && dead.length > 0 && !dead.some(({ isEssential }) => isEssential)
 }
 

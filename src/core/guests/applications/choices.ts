@@ -9,8 +9,9 @@ import {
   type GuestApplications,
 } from '../../state/features/applications.ts'
 import type { ServiceChange, State } from '../../state/types.ts'
-import { listApplications, listLearning } from './health.ts'
-import { COMMON_APPLICATIONS, explainForbiddenPort, formatApplication, getApplicationId } from './ports.ts'
+import { listApplications, listAsChosen, listLearning } from './health.ts'
+import { withName } from './names.ts'
+import { COMMON_APPLICATIONS, explainForbiddenPort, formatApplication, type PortCheck, toApplication } from './ports.ts'
 import { avoidsLogin } from './protocols.ts'
 
 // This file applies the choices that an operator makes on a guest's screen.
@@ -18,13 +19,7 @@ import { avoidsLogin } from './protocols.ts'
 export const MAX_APPLICATIONS = 64
 
 export type ApplicationChoice =
-  | {
-      readonly do: 'add'
-      readonly protocol: 'http' | 'https'
-      readonly port: number
-      readonly path: string
-      readonly name?: string
-    }
+  | (PortCheck & { readonly do: 'add'; readonly name?: string })
   /** `confirm` also watches an application again that was stopped. */
   | { readonly do: 'confirm' | 'unconfirm' | 'stop-watching' | 'delete'; readonly id: string }
   /** Without a name, an application that was found gets its usual one back. */
@@ -53,7 +48,7 @@ export function applyChoice(guest: GuestApplications, choice: ApplicationChoice)
     const record = { ...guest.record, mayRestart: choice.isAllowed, chosenMs: guest.now.wallMs }
     return { ok: true, record, clause: `turned ${choice.isAllowed ? 'on' : 'off'} restarts for dead applications in` }
   }
-  const application = [...listApplications(guest), ...listLearning(guest)].find(({ id }) => id === choice.id)
+  const application = [...listAsChosen(guest), ...listLearning(guest)].find(({ id }) => id === choice.id)
   if (application === undefined) return failure('not-found', 'The guest has no such application.')
   const confirmed: Application =
     application.origin === 'found' ? { ...application, origin: 'confirmed', avoidsLogin: undefined } : application
@@ -88,10 +83,9 @@ function setDownAfter(guest: GuestApplications, application: Application, downAf
 }
 
 function addApplication(guest: GuestApplications, choice: Extract<ApplicationChoice, { do: 'add' }>): ChoiceResult {
-  const { protocol, port, path, name } = choice
   const reason = explainForbiddenPort(choice)
   if (reason !== undefined) return failure('forbidden-port', `The watchdog does not probe this, because ${reason}.`)
-  return store(guest, { id: getApplicationId(choice), protocol, port, path, name, origin: 'added' }, 'added')
+  return store(guest, toApplication(choice), 'added')
 }
 
 function undoConfirmation(guest: GuestApplications, application: Application): ChoiceResult {
@@ -165,7 +159,7 @@ function store({ policy, record, now }: GuestApplications, application: Applicat
   return {
     ok: true,
     record: { ...record, absences, stalls, applications: [...others, application], down, chosenMs: now.wallMs },
-    clause: `${verb} ${formatApplication(application)} in`,
+    clause: `${verb} ${formatApplication(withName(record, application))} in`,
   }
 }
 
@@ -180,10 +174,11 @@ export function followIdentity(
   if (record === undefined) return []
   const removal = { collection, key, value: undefined } as const
   const newKey = `${from.cluster}/${to?.guest}`
-  const { applications, mayRestart, chosenMs, restarts, logins, protocols, mutePorts, history } = record
+  const { applications, mayRestart, chosenMs, restarts, logins, protocols, mutePorts, titleNames, history } = record
   const hasOwnChoices = state.guestApplications[newKey]?.chosenMs !== undefined
   if (to === undefined || hasOwnChoices || (chosenMs ?? 0) >= movesRulesBeforeMs) return [removal]
-  const value = { applications, mayRestart, chosenMs, restarts, logins, protocols, mutePorts, history, down: [] }
+  const learned = { logins, protocols, mutePorts, titleNames, history }
+  const value = { ...learned, applications, mayRestart, chosenMs, restarts, down: [] }
   return [removal, { collection, key: newKey, value }]
 }
 

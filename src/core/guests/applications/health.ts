@@ -16,8 +16,9 @@ import {
 import { addMs, elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../time.ts'
 import { followLostAddress } from './addresses.ts'
 import { findAbsence, findAllowanceMs, mayBeOff } from './allowances.ts'
+import { withName } from './names.ts'
 import { MAX_GAP_MS } from './periods.ts'
-import { COMMON_APPLICATIONS } from './ports.ts'
+import { COMMON_APPLICATIONS, DNS_ID, isSamePort } from './ports.ts'
 import { findLoopStart, followInstability, LOOP_WINDOW_MS, STABLE_AFTER_MS } from './restart-loops.ts'
 
 // This file decides from the replies to probes which applications are watched, and which are down.
@@ -31,6 +32,7 @@ const BACK_AFTER_MS = MINUTE_MS
 export const LEARNING_MS = HOUR_MS
 /** Failures that begin within this time are one outage. */
 const SAME_OUTAGE_MS = 3 * MINUTE_MS
+const SAME_DNS_OUTAGE_MS = HOUR_MS
 /** Proxmox reports an uptime with a varying delay, so the time of a boot is known only this precisely. */
 const SAME_BOOT_MS = MINUTE_MS
 /** While a storage blocks pvestatd, Proxmox repeats the last uptime for up to this long (pmxcfs, status.c). */
@@ -39,10 +41,21 @@ const STALE_UPTIME_MS = STATUS_EXPIRY_S * 1000
 export const FRESH_ADDRESS_MS = MINUTE_MS
 
 /** Lists the configured and the stored applications, including those that the owner has stopped watching. */
-export function listApplications({ policy, record }: Pick<GuestApplications, 'policy' | 'record'>): Application[] {
-  const isReplaced = ({ id, port, origin }: Application) =>
+export function listApplications(guest: Pick<GuestApplications, 'policy' | 'record'>): Application[] {
+  const applications = listAsChosen(guest)
+  const others = applications.filter(({ isDns, isIgnored }) => !isDns && !isIgnored)
+  if (others.length === 0 || others.some(({ origin }) => origin === 'found')) return applications
+  // Until its owner chooses, a DNS rings if all other applications of its guest do.
+  return applications.map((each) =>
+    each.isDns && each.origin === 'found' && !each.isRingDeclined ? { ...each, origin: 'confirmed' } : each,
+  )
+}
+
+/** Lists the same applications with the origins that they have of their own. */
+export function listAsChosen({ policy, record }: Pick<GuestApplications, 'policy' | 'record'>): Application[] {
+  const isReplaced = (application: Application) =>
     policy.checks.some(
-      (check) => check.id === id || (origin === 'found' && check.host === undefined && check.port === port),
+      (check) => check.id === application.id || (application.origin === 'found' && isSamePort(check, application)),
     )
   const stored = record.applications.filter(
     (each) => !isReplaced(each) && (policy.discovers || each.origin !== 'found'),
@@ -51,7 +64,7 @@ export function listApplications({ policy, record }: Pick<GuestApplications, 'po
     (check): Application =>
       check.hasDefaultProtocol && record.protocols?.[check.id] === 'https' ? { ...check, protocol: 'https' } : check,
   )
-  return [...checks, ...stored]
+  return [...checks, ...stored].map((application) => withName(record, application))
 }
 
 export function listWatched(guest: GuestApplications): Application[] {
@@ -66,8 +79,8 @@ export function listConfirmed(guest: GuestApplications): Application[] {
 /** Lists the common applications whose ports are neither stored nor configured. */
 export function listUndiscovered({ policy, record }: GuestApplications): Application[] {
   if (!policy.discovers) return []
-  const known = [...policy.checks, ...record.applications].filter(({ host }) => host === undefined)
-  const undiscovered = COMMON_APPLICATIONS.filter(({ port }) => !known.some((each) => each.port === port))
+  const known = [...policy.checks, ...record.applications]
+  const undiscovered = COMMON_APPLICATIONS.filter((common) => !known.some((each) => isSamePort(each, common)))
   return undiscovered.map((application) => {
     const protocol = record.protocols?.[application.id]
     return protocol === undefined ? application : { ...application, protocol }
@@ -90,9 +103,10 @@ export function recordReplies(
   for (const [id, reply] of replies) {
     const before = observations.health[id]
     const since = (before?.reply.outcome === reply.outcome && !reply.isExcused ? before.since : undefined) ?? now
-    const instability = mayBeStarting(guest, id)
-      ? undefined
-      : followInstability(before?.instability, { reply, since }, now)
+    // The failures of a slow or stuck boot are no part of a restart loop.
+    const isBooting =
+      mayBeStarting(guest, id) || (!hasAnsweredInThisRun(guest, id) && measureFailingMs(guest, id) >= SLOW_START_MS)
+    const instability = isBooting ? undefined : followInstability(before?.instability, { reply, since }, now)
     const earlierMs =
       since === before?.since ? before.earlierMs : measureFailingMs(guest, id) + measureBriefPauseMs(before, now)
     const failedAt = before?.reply.outcome === 'answered' ? now : before?.failedAt
@@ -324,8 +338,17 @@ function followDown(guest: GuestApplications, id: string, outagesMs: ReadonlySet
   if (!isProvenDown(guest, id) || !isAddressFresh) return undefined
   const since = findAbsence(guest, id)?.since ?? loopStart ?? observations.health[id]?.since ?? now
   const sinceMs = Math.round(now.wallMs - elapsedMs(since, now))
-  const outageMs = [...outagesMs].find((startMs) => Math.abs(startMs - sinceMs) <= SAME_OUTAGE_MS) ?? sinceMs
+  const outageMs =
+    findDnsOutageMs(guest, sinceMs) ??
+    [...outagesMs].find((startMs) => Math.abs(startMs - sinceMs) <= SAME_OUTAGE_MS) ??
+    sinceMs
   return { id, sinceMs, outageMs, isLooping }
+}
+
+/** The web page of a name server often outlives its DNS for a while, and is then no further failure. */
+function findDnsOutageMs(guest: GuestApplications, sinceMs: number): number | undefined {
+  const down = findDown(guest, DNS_ID)
+  return down !== undefined && Math.abs(sinceMs - down.sinceMs) <= SAME_DNS_OUTAGE_MS ? down.outageMs : undefined
 }
 
 /** Returns when the latest of a guest's current failures began, whether or not it has lasted for six minutes. */

@@ -7,20 +7,28 @@ import type {
   RestartEvidence,
   RestartOutlook,
 } from '../../state/features/applications.ts'
-import { decideRestart } from './restart.ts'
+import { decideRestart, isSparedAsNameServer, listReasons } from './restart.ts'
 
 // This file predicts what the failure of an application would lead to.
 
 const ALREADY_TRIED = { code: 'tried', sentence: 'The restart for this outage has failed or was cancelled.' }
 const UNANNOUNCED = { code: 'unannounced', sentence: 'The warning that announces a restart would reach no channel.' }
 
+function assume(application: RestartEvidence['applications'][number], isDown: boolean) {
+  return { ...application, isDown, isOverdue: isDown, isAnswering: !isDown }
+}
+
 /** Asks the real decision what would happen if the application at `index` were down. Restarts must be allowed. */
 export function predictRestart(evidence: RestartEvidence, index: number, globalHold: Hold | undefined): RestartOutlook {
-  const needsOthers = evidence.applications.length > 1 && !evidence.applications[index]?.isEssential
+  const alone = {
+    isNameServer: evidence.isNameServer,
+    applications: evidence.applications.map((each, position) => assume(each, position === index)),
+  }
+  const needsOthers = listReasons(alone).length === 0 || isSparedAsNameServer(alone)
   const stage = evidence.restart?.stage
   if (stage === 'failed' || stage === 'cancelled') return { needsOthers, hold: ALREADY_TRIED }
   const applications = evidence.applications.map((each, position) =>
-    needsOthers || position === index ? { ...each, isDown: true, isOverdue: true } : each,
+    needsOthers || position === index ? assume(each, true) : each,
   )
   const decision = decideRestart({ ...evidence, applications, restart: undefined }, globalHold)
   return { needsOthers, hold: 'hold' in decision ? decision.hold : undefined }

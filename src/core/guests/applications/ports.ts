@@ -1,10 +1,11 @@
-import type { Application, ApplicationEndpoint } from '../../state/features/applications.ts'
+import type { Application, ApplicationEndpoint, CheckProtocol } from '../../state/features/applications.ts'
 
-type WebPort = readonly [port: number, protocol: 'http' | 'https', name?: string]
+type WebPort = readonly [port: number, protocol: 'http' | 'https', name?: string, path?: string]
 
 /**
  * The default web ports of common applications, with the protocol that is tried first. A port that many of them use
- * has no name. 7777 is left out, because a web request is reported to crash Terraria (ryansheehan/terraria#195).
+ * has no name, and the path is `/` unless that asks for a password.
+ * 7777 is left out, because a web request is reported to crash Terraria (ryansheehan/terraria#195).
  */
 const WEB_PORTS: readonly WebPort[] = [
   [80, 'http'],
@@ -54,31 +55,58 @@ const WEB_PORTS: readonly WebPort[] = [
   [11434, 'http', 'Ollama'],
   [11443, 'https', 'UniFi OS'],
   [13378, 'http', 'Audiobookshelf'],
-  [32400, 'http', 'Plex'],
+  [32400, 'http', 'Plex', '/identity'],
 ]
 
 /** SSH, SQL Server, Oracle, MySQL, PostgreSQL, Redis and MongoDB. */
 const BANNING_PORTS = [22, 1433, 1521, 3306, 5432, 6379, 27017]
 
-export const COMMON_APPLICATIONS: readonly Application[] = WEB_PORTS.map(([port, protocol, name]) => ({
-  id: String(port),
-  protocol,
-  port,
-  path: '/',
-  name,
-  origin: 'found',
-}))
+export const DNS_PORT = 53
+export const DNS_ID = getApplicationId(toPortEndpoint({ protocol: 'dns', port: DNS_PORT, path: '/' }))
+
+export const COMMON_APPLICATIONS: readonly Application[] = [
+  ...WEB_PORTS.map(
+    ([port, protocol, name, path = '/']): Application => ({
+      id: String(port),
+      protocol,
+      port,
+      path,
+      name,
+      origin: 'found',
+    }),
+  ),
+  { ...toApplication({ protocol: 'dns', port: DNS_PORT, path: '/', name: 'DNS' }), origin: 'found' },
+]
+
+/** A check at the guest's own address, as the owner writes it. */
+export type PortCheck = { readonly protocol: CheckProtocol; readonly port: number; readonly path: string }
+
+export function toPortEndpoint({ protocol, port, path }: PortCheck): ApplicationEndpoint {
+  return protocol === 'dns' ? { protocol: 'tcp', isDns: true, port, path } : { protocol, port, path }
+}
+
+/** Returns the application that the owner adds with this check. */
+export function toApplication(check: PortCheck & { readonly name?: string }): Application {
+  const endpoint = toPortEndpoint(check)
+  return { ...endpoint, id: getApplicationId(endpoint), name: check.name, origin: 'added' }
+}
+
+/** A TCP port and the UDP port with its number have nothing in common. */
+export function isSamePort(a: ApplicationEndpoint, b: ApplicationEndpoint): boolean {
+  return a.host === b.host && a.port === b.port && a.isDns === b.isDns
+}
 
 /** Says why a port must not be probed, if that is so. Only the owner's plain TCP check may reach SSH or a database. */
-export function explainForbiddenPort({ port, protocol }: Pick<ApplicationEndpoint, 'port' | 'protocol'>) {
+export function explainForbiddenPort({ port, protocol }: Pick<PortCheck, 'port' | 'protocol'>) {
   if (port === 515 || (port >= 9100 && port <= 9107)) return `printers print whatever is sent to port ${port}`
-  if (protocol !== 'tcp' && BANNING_PORTS.includes(port))
+  if (protocol.startsWith('http') && BANNING_PORTS.includes(port))
     return `port ${port} belongs to SSH or a database, which may ban a client that sends web requests`
   return undefined
 }
 
 /** The query is left out, because it may hold a secret. */
-export function getApplicationId({ host, port, path }: ApplicationEndpoint): string {
+export function getApplicationId({ host, port, path, isDns }: ApplicationEndpoint): string {
+  if (isDns) return `${port}/udp`
   const [shownPath] = path.split('?')
   return `${host === undefined ? '' : `${host}:`}${port}${shownPath === '/' ? '' : shownPath}`
 }
@@ -89,14 +117,17 @@ export function formatApplication({ id, name, host }: Application): string {
 }
 
 /** A path for monitors shows nothing to a person, so the link leads to the start page instead. */
-const MONITORING_PATH = /\/(?:api|health\w*|ping|status|ready\w*|alive|metrics)\b/i
+const MONITORING_PATH = /\/(?:api|health\w*|ping|status|ready\w*|alive|metrics|identity)\b/i
 
 /** Returns the URL at which a browser opens an application. The query is left out, because it may hold a secret. */
 export function buildApplicationUrl(application: Application, address: string | undefined): string | undefined {
-  const { protocol, origin, host = address, port } = application
-  if (host === undefined || (protocol === 'tcp' && origin === 'configured')) return undefined
+  const { protocol, origin, host = address, port, isDns } = application
+  const isOwnersTcpCheck = protocol === 'tcp' && (origin === 'configured' || origin === 'added')
+  if (host === undefined || isDns || isOwnersTcpCheck) return undefined
   // A port that was found is stored as `tcp` only if it speaks TLS, but refuses a handshake without a name.
   const scheme = protocol === 'http' ? 'http' : 'https'
   const [path = '/'] = application.path.split(/[?#]/)
-  return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}${MONITORING_PATH.test(path) ? '/' : path}`
+  return `${scheme}://${formatHostAndPort(host, port)}${MONITORING_PATH.test(path) ? '/' : path}`
 }
+
+export const formatHostAndPort = (host: string, port: number) => `${host.includes(':') ? `[${host}]` : host}:${port}`

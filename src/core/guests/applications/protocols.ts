@@ -8,11 +8,13 @@ import {
   type GuestApplications,
 } from '../../state/features/applications.ts'
 import { MINUTE_MS } from '../../time.ts'
-import { findDown, measureOutcomeMs } from './health.ts'
+import { findDown, listWatched, measureOutcomeMs } from './health.ts'
+import { COMMON_APPLICATIONS } from './ports.ts'
 
 // This file decides how an application is probed: with plain HTTP, with TLS, or only with a connection.
 
 const TRANSMISSION_PORT = 9091
+const USUAL_PATHS = new Map(COMMON_APPLICATIONS.filter(({ path }) => path !== '/').map(({ id, path }) => [id, path]))
 /** Some proxies, such as oauth2-proxy, send their sign-in page with 403. */
 const LOGIN_STATUSES = new Set([401, 403, 407])
 
@@ -44,6 +46,23 @@ export function findShallowAnswer(
   if (httpStatus >= 300 && httpStatus < 400) return 'redirect'
   const isLoginAvoided = chooseProtocol(record, application) !== application.protocol
   return isLoginAvoided || LOGIN_STATUSES.has(httpStatus) ? 'login' : undefined
+}
+
+/**
+ * Returns the application on port 443 to which one on port 80 only redirects. A 302 does not count, because it may lead to
+ * the login page of an application of its own.
+ */
+export function findRedirectTarget(guest: GuestApplications, { id, host, port }: Application): Application | undefined {
+  const { httpStatus } = guest.observations.health[id]?.reply ?? {}
+  if (host !== undefined || port !== 80 || (httpStatus !== 301 && httpStatus !== 308)) return undefined
+  const secure = listWatched(guest).filter((each) => each.host === undefined && each.port === 443)
+  return secure.find((each) => findDown(guest, each.id) !== undefined) ?? secure[0]
+}
+
+/** Such a redirect is not another application that still works. */
+export function isRedirectToDeadPort(guest: GuestApplications, application: Application): boolean {
+  const target = findRedirectTarget(guest, application)
+  return target !== undefined && findDown(guest, target.id) !== undefined
 }
 
 const isProtocolGuessed = ({ origin }: Application) => origin === 'found' || origin === 'confirmed'
@@ -100,4 +119,19 @@ export function recordProtocol(
     each.id === id && isProtocolGuessed(each) ? { ...each, protocol } : each,
   )
   return { ...record, applications, protocols: { ...record.protocols, [id]: protocol } }
+}
+
+/** An application that was found before its port had a path gets that path, at which it has not asked for a password. */
+export function adoptUsualPaths(record: ApplicationRecord): ApplicationRecord {
+  const findNewPath = (application: Application) => {
+    const path = USUAL_PATHS.get(application.id)
+    return isProtocolGuessed(application) && application.path === '/' ? path : undefined
+  }
+  const ids = record.applications.filter(findNewPath).map(({ id }) => id)
+  if (ids.length === 0) return record
+  return {
+    ...record,
+    applications: record.applications.map((each) => ({ ...each, path: findNewPath(each) ?? each.path })),
+    logins: Object.fromEntries(Object.entries(record.logins ?? {}).filter(([id]) => !ids.includes(id))),
+  }
 }

@@ -13,7 +13,7 @@ import {
   measureFailingMs,
 } from './health.ts'
 import { buildApplicationUrl, formatApplication } from './ports.ts'
-import { chooseProtocol, findShallowAnswer } from './protocols.ts'
+import { chooseProtocol, findShallowAnswer, isRedirectToDeadPort } from './protocols.ts'
 import { mayRestart, type WatchedGuest } from './restart-evidence.ts'
 
 /** Describes the applications of a guest. `lastingBlocker` is the reason why it would never be restarted. */
@@ -69,6 +69,7 @@ function toStatus(
     detail: state === 'unknown' && excuse !== undefined ? excuse.sentence : detail,
     down: findDown(watched, id),
     watchesOnly: findShallowAnswer(watched, application),
+    isRedirectToDeadPort: isRedirectToDeadPort(watched, application),
     history: watched.record.history?.[id],
     downAfterMs: findAllowanceMs(watched, id),
     isDownAfterConfigured: application.origin === 'configured' || watched.policy.downAfterMs !== undefined,

@@ -33,6 +33,8 @@ import {
   listWatched,
   wasUnavailableInThisRun,
 } from './health.ts'
+import { DNS_PORT } from './ports.ts'
+import { findRedirectTarget } from './protocols.ts'
 
 // This file reduces the state of a cluster to the facts that the restart of a guest rests on.
 
@@ -57,26 +59,34 @@ export function listRecentRestarts({ record, now }: GuestApplications) {
 
 export function collectRestartEvidence(watched: WatchedGuest, context: RestartContext): RestartEvidence {
   const { guest, record, observations, now } = watched
-  const applications = listWatched(watched).map(({ id, host, isEssential = false }) => ({
-    isDown: findDown(watched, id) !== undefined && !isOnlyLooping(watched, id),
-    isLooping: isOnlyLooping(watched, id),
-    isOverdue: isOverdue(watched, id),
-    isCause: record.down.some((down) => down.id === id && isRestartFor(record.restart, down.outageMs)),
-    isAnswering: observations.excuse === undefined && observations.health[id]?.reply.outcome === 'answered',
-    isEssential,
-    isInGuest: host === undefined || observations.health[id]?.reply.address === observations.address,
-    hasAnsweredInThisRun: hasAnsweredInThisRun(watched, id),
-    wasUnavailable: wasUnavailableInThisRun(watched, id),
-  }))
+  const listed = listWatched(watched)
+  const applications = listed.map((application) => {
+    const { id, host, isDns, isEssential = false } = application
+    const target = findRedirectTarget(watched, application)
+    return {
+      isDown: findDown(watched, id) !== undefined && !isOnlyLooping(watched, id),
+      isLooping: isOnlyLooping(watched, id),
+      isOverdue: isOverdue(watched, id),
+      isCause: record.down.some((down) => down.id === id && isRestartFor(record.restart, down.outageMs)),
+      isAnswering: observations.excuse === undefined && observations.health[id]?.reply.outcome === 'answered',
+      isEssential,
+      isDns,
+      redirectsTo: target && listed.findIndex((each) => each.id === target.id),
+      isInGuest: host === undefined || observations.health[id]?.reply.address === observations.address,
+      hasAnsweredInThisRun: hasAnsweredInThisRun(watched, id),
+      wasUnavailable: wasUnavailableInThisRun(watched, id),
+    }
+  })
   return {
     mayRestart: mayRestart(watched),
     applications,
+    isNameServer: isNameServer(guest, context.model.cluster, context.state) || undefined,
     restart: record.restart && { stage: record.restart.stage, at: record.restart.at },
     isInterrupted: isRestartInterrupted(watched, context),
     announcement: context.announcement,
     recentRestarts: listRecentRestarts(watched).length,
     blocker:
-      findLastingBlocker(guest, context.model.cluster, context.state, context.facts) ??
+      findLastingBlocker(watched, context.model.cluster, context.state, context.facts) ??
       findExcuse(guest, context) ??
       findClusterResetBlocker(guest, context.model) ??
       checkOtherGuests(watched, context) ??
@@ -101,18 +111,31 @@ function isRestartFor(restart: ApplicationRestart | undefined, outageMs: number)
 
 /** Returns a reason why the watchdog never restarts a guest by itself, unless its owner changes something. */
 export function findLastingBlocker(
-  guest: GuestModel,
+  watched: WatchedGuest,
   cluster: string,
   state: State,
   facts: ExternalFacts,
 ): Hold | undefined {
+  const { guest } = watched
   if (isExcludedFromRecovery(guest)) return { code: 'tag', sentence: 'It has the tag no-recover or maintenance.' }
-  const [service] = listServicesAt(getDependencies(state), { cluster, guest: guest.id })
+  // Whether a name server is still needed can be told only if its DNS is watched.
+  const isDnsWatched = listWatched(watched).some(({ isDns, port }) => isDns && port === DNS_PORT)
+  const service = listServicesAt(getDependencies(state), { cluster, guest: guest.id }).find(
+    ({ kind }) => !isDnsWatched || kind !== 'name-server',
+  )
   if (service !== undefined) return { code: 'needed', sentence: `It runs ${describeService(service)}.` }
-  return checkProviderTag(guest) ?? checkOwnGuest(guest, cluster, state) ?? checkPrivilege(guest, facts)
+  const tags = guest.tags.filter((tag) => !isDnsWatched || !isNameServerTag(tag))
+  return checkProviderTag({ tags }) ?? checkOwnGuest(guest, cluster, state) ?? checkPrivilege(guest, facts)
 }
 
-export function checkProviderTag({ tags }: GuestModel): Hold | undefined {
+export const isNameServerTag = (tag: string) => /^provides-name-server(?:\.|$)/i.test(tag)
+
+function isNameServer({ id, tags }: GuestModel, cluster: string, state: State): boolean {
+  const services = listServicesAt(getDependencies(state), { cluster, guest: id })
+  return services.some(({ kind }) => kind === 'name-server') || tags.some(isNameServerTag)
+}
+
+export function checkProviderTag({ tags }: Pick<GuestModel, 'tags'>): Hold | undefined {
   const tag = tags.find((each) => /^provides-/i.test(each))
   return tag === undefined ? undefined : { code: 'needed', sentence: `Its tag ${tag} says that others need it.` }
 }

@@ -71,10 +71,25 @@ function decideOrder(
   return refuse({ code: 'wrong-state', sentence: 'None of its applications is down.' })
 }
 
-/** Returns the applications that call for a restart: all of them if all are down, or else the essential ones that are. */
-function listReasons({ applications }: RestartEvidence): RestartEvidence['applications'] {
-  if (applications.every(({ isDown }) => isDown)) return applications
-  return applications.filter(({ isDown, isEssential }) => isDown && isEssential)
+/**
+ * Returns the applications that call for a restart: all of them if all are down, or else the essential ones that are. A DNS
+ * that answers does not count, and neither does a redirect to an application that is down.
+ */
+export function listReasons({ applications }: Pick<RestartEvidence, 'applications'>): RestartEvidence['applications'] {
+  const counted = applications.filter(({ isDown, isAnswering, isDns, redirectsTo }) => {
+    const isMereRedirect = redirectsTo !== undefined && applications[redirectsTo]?.isDown
+    return isDown || !isAnswering || !(isDns || isMereRedirect)
+  })
+  if (counted.every(({ isDown }) => isDown)) return counted
+  return counted.filter(({ isDown, isEssential }) => isDown && isEssential)
+}
+
+/** A restart would take the names away from the whole house, unless they are gone already. */
+export function isSparedAsNameServer({
+  isNameServer,
+  applications,
+}: Pick<RestartEvidence, 'isNameServer' | 'applications'>): boolean {
+  return isNameServer === true && applications.some(({ isDns, isOverdue }) => isDns && !isOverdue)
 }
 
 function followAnnouncement(
@@ -100,6 +115,8 @@ function followAnnouncement(
 function findRestartHold(evidence: RestartEvidence): Hold | undefined {
   const { applications, announcement, blocker, recentRestarts } = evidence
   if (blocker !== undefined) return blocker
+  if (isSparedAsNameServer(evidence))
+    return { code: 'name-server', sentence: 'It is the name server, and its DNS is not down.' }
   if (announcement?.isAcknowledged) return { code: 'acknowledged', sentence: 'The failure has been acknowledged.' }
   if (applications.some(({ wasUnavailable }) => wasUnavailable))
     return { code: 'unavailable', sentence: 'An application has answered with 503, as it does during an upgrade.' }

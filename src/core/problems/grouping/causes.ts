@@ -196,6 +196,8 @@ export function findCause(
     const allowedLeadMs = ({ kind, labels: causeLabels }: Cause) => {
       // A guest may have been stopped for any length of time before the boot in which it sticks.
       if (isAlert(causeLabels?.alertname, 'PveGuestStuck')) return Number.POSITIVE_INFINITY
+      // The watchdog misses its name server at once, while that application may be given any time to come back.
+      if (isApplicationAlert(causeLabels?.alertname)) return Number.POSITIVE_INFINITY
       // The start time of a power failure or an update is known exactly, so no margin for detection delay is needed.
       const isExact = (kind === 'power' || kind === 'update') && selector !== kind
       return isExact || (selector === 'host' && isOwnFault) ? 0 : MAX_ALERT_LEAD_TIME_MS

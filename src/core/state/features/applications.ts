@@ -4,6 +4,10 @@ import { DAY_MS, type Instant, MINUTE_MS } from '../../time.ts'
 export const APPLICATION_PROTOCOLS = ['http', 'https', 'tcp'] as const
 export type ApplicationProtocol = (typeof APPLICATION_PROTOCOLS)[number]
 
+/** What the owner can choose. Version 0.9.0 rejects a row or a response with `dns`, so that becomes `tcp` with `isDns`. */
+export const CHECK_PROTOCOLS = [...APPLICATION_PROTOCOLS, 'dns'] as const
+export type CheckProtocol = (typeof CHECK_PROTOCOLS)[number]
+
 /** `found` by the watchdog, `confirmed` or `added` on the guest's screen, or `configured` in the file. */
 export const APPLICATION_ORIGINS = ['found', 'confirmed', 'added', 'configured'] as const
 
@@ -23,6 +27,8 @@ export const MAX_DOWN_AFTER_MS = 30 * DAY_MS
 
 export type ApplicationEndpoint = {
   readonly protocol: ApplicationProtocol
+  /** Set if it is probed with a DNS query over UDP. */
+  readonly isDns?: true
   /** The host of a configured URL. Without it, the guest's own address is probed. */
   readonly host?: string
   readonly port: number
@@ -30,7 +36,7 @@ export type ApplicationEndpoint = {
 }
 
 export type Application = ApplicationEndpoint & {
-  /** Unique within its guest, such as `8096`, `80/health` or `photos.example.com:443`. */
+  /** Unique within its guest, such as `8096`, `80/health`, `53/udp` or `photos.example.com:443`. */
   readonly id: string
   readonly name?: string
   readonly origin: (typeof APPLICATION_ORIGINS)[number]
@@ -157,6 +163,8 @@ export type ApplicationRecord = {
   readonly logins?: Readonly<Record<string, 'asked' | 'counted'>>
   /** The protocols of the ports that have been tried with and without TLS, by ID. */
   readonly protocols?: Readonly<Record<string, ApplicationProtocol>>
+  /** The names in the titles of the start pages that have been read, by port. A name is empty if the page gave none. */
+  readonly titleNames?: Readonly<Record<number, string>>
   /** The open ports that are not watched, and spoke neither HTTP nor TLS in their latest scans, by ID. */
   readonly mutePorts?: Readonly<Record<string, { readonly scans: number; readonly scannedAt: Instant }>>
   readonly absences?: readonly ApplicationAbsence[]
@@ -268,6 +276,8 @@ export type ApplicationObservations = {
   readonly activeStorages?: readonly string[]
   /** The periods that have not lasted long enough to be recorded, by ID. */
   readonly pendingPeriods?: Readonly<Record<string, ApplicationPeriod>>
+  /** When a start page last could not be read, by port. */
+  readonly titlesTriedAt?: Readonly<Record<number, Instant>>
   /** The latest reason not to restart it. */
   readonly restartHold?: Hold
 }
@@ -304,10 +314,15 @@ export type RestartEvidence = {
     readonly isCause: boolean
     readonly isAnswering: boolean
     readonly isEssential: boolean
+    readonly isDns?: boolean
+    /** The position in this list of the application to which it only redirects. */
+    readonly redirectsTo?: number
     readonly isInGuest: boolean
     readonly hasAnsweredInThisRun: boolean
     readonly wasUnavailable: boolean
   }[]
+  /** Set if the guest is the watchdog's name server, or is tagged as one. */
+  readonly isNameServer?: true
   readonly restart?: Pick<ApplicationRestart, 'stage' | 'at'>
   /** Set if the power or the guest’s node has failed since the restart was sent, so that its result cannot be judged. */
   readonly isInterrupted?: boolean
@@ -333,6 +348,7 @@ export type ApplicationStatus = Application & {
   readonly detail?: string
   readonly down?: DownApplication
   readonly watchesOnly?: (typeof SHALLOW_ANSWERS)[number]
+  readonly isRedirectToDeadPort?: boolean
   readonly history?: readonly ApplicationPeriod[]
   /** Whether the current probes prove that it is down. */
   readonly isProvenDown: boolean

@@ -20,7 +20,7 @@ import { isAboutSleep } from '../../../core/problems/down/guest-alerts.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
 import { queueEventForReceivers, quietHoursEndMs } from '../grouping/groups.ts'
 import { reviewIncidentNotifications } from '../grouping/notifications.ts'
-import { assignIncidentToProblem } from '../problems/records.ts'
+import { adoptNameServerAlert, assignIncidentToProblem } from '../problems/records.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 
 // This file writes incidents, and re-evaluates them when a reminder is due or their muting has changed.
@@ -49,7 +49,10 @@ export function writeIncidentChange(tx: AlertTransaction, change: IncidentChange
   tx.muting.updateCache(incident)
   scheduleMutingSweep(tx, incident, wasInhibiting)
   if (disabled) return incident
-  if (isNew) assignIncidentToProblem(tx, incident)
+  if (isNew) {
+    assignIncidentToProblem(tx, incident)
+    adoptNameServerAlert(tx, incident)
+  }
   for (const kind of notifiableEvents(incident, change.events)) queueEventForReceivers(tx, incident, kind, atMs)
   if (isWorseningOwed) queueWorsening(tx, incident, atMs)
   if (incident.status === 'resolved' && !isNew) reviewIncidentNotifications(tx, incident.id)

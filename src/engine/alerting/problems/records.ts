@@ -1,4 +1,5 @@
-import { reportsGuestDown } from '../../../core/alert-catalog/guest-conditions.ts'
+import { isApplicationAlert, reportsGuestDown } from '../../../core/alert-catalog/guest-conditions.ts'
+import { toRecordKey } from '../../../core/alert-catalog/names.ts'
 import { isCriticalOrWorse } from '../../../core/alert-catalog/severity.ts'
 import type { AlertEvent, Incident } from '../../../core/alert-catalog/types.ts'
 import { selectReceivers } from '../../../core/alerts/routing/routing.ts'
@@ -243,6 +244,17 @@ export function assignIncidentToProblem(tx: AlertTransaction, incident: Incident
   )
   const downtime = followDowntime(context, findEarlierDowntime(listProblemRecords(tx), cause), downMs)
   return saveRecord(tx, { key, cause, members: [member], guests, downtime, channels: {} })
+}
+
+/**
+ * The watchdog reports its own name server minutes before the DNS of that guest counts as down. The earlier alert then
+ * joins the problem of the application, so that both have one all-clear.
+ */
+export function adoptNameServerAlert(tx: AlertTransaction, { source, labels }: Incident): void {
+  if (source !== 'own' || !isApplicationAlert(labels.alertname)) return
+  const { fired } = tx.setup.site?.().state.alerts[toRecordKey('WatchdogDnsFailing', '')] ?? {}
+  const earlier = fired && tx.rows.findFiringIncident(fired.fingerprint)
+  if (earlier !== undefined && earlier.labels.guest === labels.guest) assignIncidentToProblem(tx, earlier)
 }
 
 function placeLostGuest(site: ProblemContext, alert: ProblemAlert): CauseAssignment | undefined {

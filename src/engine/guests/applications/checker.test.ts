@@ -57,6 +57,7 @@ async function open(fields = {}, checks = []) {
       facts: () => ({}),
       listTakenAddresses: () => ({ reserved: new Set(), otherClusters: new Set() }),
       probe: async (targets) => new Map(targets.map((target) => [target, respond(target)])),
+      readTitle: async () => '',
     },
   }
   const getState = () => ({ record: { resets: [] }, observations: {} })

@@ -12,7 +12,9 @@ import {
   updateRun,
 } from '../../../core/guests/applications/health.ts'
 import { followMutePorts } from '../../../core/guests/applications/mute-ports.ts'
+import { findNameInTitle } from '../../../core/guests/applications/names.ts'
 import {
+  adoptUsualPaths,
   chooseProtocol,
   detectProtocol,
   findProtocolToTry,
@@ -27,9 +29,11 @@ import {
 } from '../../../core/guests/applications/schedule.ts'
 import { chooseScope, listProbeTargets, type ProbeScope } from '../../../core/guests/applications/scope.ts'
 import { followStalls, isBackupLogDue, recordBackupReplies } from '../../../core/guests/applications/stalls.ts'
+import { listTitlesToRead } from '../../../core/guests/applications/titles.ts'
 import type { Application, ApplicationReply } from '../../../core/state/features/applications.ts'
 import { elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../../core/time.ts'
 import type { GuestMonitorDeps } from '../deps.ts'
+import type { ApplicationTarget } from './probes.ts'
 import type { ApplicationTracker } from './tracker.ts'
 
 /** After a longer pause between two rounds, the earlier failures prove nothing about the time since. */
@@ -37,6 +41,8 @@ const MAX_PAUSE_MS = 5 * MINUTE_MS
 const INTERRUPTED = { code: 'interrupted', sentence: 'The watchdog was interrupted.' }
 /** A silent agent takes three seconds to report, so a round stops reading addresses after this time. */
 const READ_LIMIT_MS = 20_000
+/** A round reads this many start pages, all at once. */
+const MAX_TITLES = 64
 
 /** `application` has the protocol with which it is probed. */
 type PlannedProbe = { readonly guest: GuestModel; readonly application: Application }
@@ -93,6 +99,7 @@ export class ApplicationChecker {
       for (const { outageMs } of record.down) outagesMs.add(outageMs)
       this.#tracker.update(guest, record)
     }
+    await this.#readTitles(guests)
     for (const { guest } of due) this.#tracker.observe(guest, { checkedAt: startedAt })
     return due.map(({ guest }) => guest)
   }
@@ -103,6 +110,33 @@ export class ApplicationChecker {
     const surroundings = this.#tracker.getSurroundings()
     this.#chooseAddresses([guest], surroundings)
     await this.#probe([guest], new Set(), surroundings)
+  }
+
+  /** Probes an application that is not stored yet. Only a 401 is recorded, because the next ones may be counted. */
+  async tryOut(guest: GuestModel, application: Application): Promise<ApplicationReply> {
+    await this.#readNetwork(guest)
+    this.#chooseAddresses([guest], this.#tracker.getSurroundings())
+    const protocol = chooseProtocol(this.#tracker.get(guest).record, application)
+    const [reply] = (await this.#send([{ guest, application: { ...application, protocol } }])).values()
+    return reply ?? getReplyWithoutAddress(this.#tracker.get(guest))
+  }
+
+  async #readTitles(guests: readonly GuestModel[]): Promise<void> {
+    const due = guests.flatMap((guest) => {
+      const watched = this.#tracker.get(guest)
+      const { address: host, backup } = watched.observations
+      if (host === undefined || backup !== undefined) return []
+      return listTitlesToRead(watched).map((application) => ({ guest, target: { ...application, host } }))
+    })
+    await Promise.all(due.slice(0, MAX_TITLES).map(({ guest, target }) => this.#readTitle(guest, target)))
+  }
+
+  async #readTitle(guest: GuestModel, target: ApplicationTarget): Promise<void> {
+    const title = await this.#deps.applications.readTitle(target)
+    const { record, observations, now } = this.#tracker.get(guest)
+    if (title === undefined)
+      return this.#tracker.observe(guest, { titlesTriedAt: { ...observations.titlesTriedAt, [target.port]: now } })
+    this.#tracker.update(guest, { titleNames: { ...record.titleNames, [target.port]: findNameInTitle(title) ?? '' } })
   }
 
   #listGuests({ model }: Surroundings): WatchedGuest[] {
@@ -166,6 +200,9 @@ export class ApplicationChecker {
     surroundings: Surroundings,
   ): Promise<void> {
     const plans = guests.map((guest) => {
+      const { record } = this.#tracker.get(guest)
+      const adopted = adoptUsualPaths(record)
+      if (adopted !== record) this.#tracker.update(guest, adopted)
       const watched = this.#tracker.get(guest)
       const probes = listProbeTargets(watched, scanned.has(guest)).map((application) => ({
         guest,

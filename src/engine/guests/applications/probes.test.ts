@@ -8,12 +8,16 @@ import { toEndpoint } from '../../../config/schema/applications.ts'
 import { http } from '../../../drivers/probes/http.ts'
 import { https } from '../../../drivers/probes/https.ts'
 import { tcp } from '../../../drivers/probes/tcp.ts'
+import { askNameServer } from '../../../io/dns/system.ts'
 import { ApplicationProbes, type ApplicationTarget } from './probes.ts'
 
 const LOOPBACK = '127.0.0.1'
 const resolve = async (name: string) =>
   name === 'photos.test' ? { ok: true, address: LOOPBACK } : { ok: false, sentence: `${name} does not resolve` }
-const probes = new ApplicationProbes({ http, tcp, https: { ...https, create: () => https.create({ resolve }) } })
+const probes = new ApplicationProbes(
+  { http, tcp, https: { ...https, create: () => https.create({ resolve }) } },
+  askNameServer,
+)
 afterAll(() => probes.close())
 
 const respondWith = (status: number) => (socket: Socket) => socket.end(`HTTP/1.1 ${status} Status\r\n\r\n`)
@@ -182,4 +186,18 @@ test('a confirmed application whose TLS was turned off is probed with plain HTTP
   const { target } = await serve(respondWith(200))
   const { check } = watchOnLoopback({ port: target.port, protocol: 'https', origin: 'confirmed' })
   expect(await check(1)).toMatchObject({ state: 'up', protocol: 'http' })
+})
+
+test('a Plex that was stored without a path gets one, and is probed in full again under its old ID and choices', async () => {
+  const { target, requests } = await serve(respondWith(200))
+  const plex = { id: '32400', port: target.port, name: 'Films', origin: 'confirmed', avoidsLogin: true } as const
+  const { check } = watchOnLoopback(plex, { logins: { 32400: 'asked' } })
+  expect(await check(1)).toMatchObject({ ...plex, protocol: 'http', url: `http://${LOOPBACK}:${target.port}/` })
+  expect(requests).toEqual([expect.stringMatching(/^GET \/identity /)])
+})
+
+test('a Plex that asks for a password at its new path too is asked only once', async () => {
+  const { target, requests } = await serve(respondWith(401))
+  await watchOnLoopback({ id: '32400', port: target.port }, { logins: { 32400: 'asked' } }).check(3)
+  expect(requests).toHaveLength(1)
 })

@@ -1,3 +1,5 @@
+import { addAbortListener } from 'node:events'
+import { DNS_PORT, formatHostAndPort } from '../../../core/guests/applications/ports.ts'
 import type {
   ApplicationEndpoint,
   ApplicationProtocol,
@@ -7,39 +9,60 @@ import type { Probe, ProbeDriver, ProbeResult } from '../../../ports/probe.ts'
 
 export type ApplicationTarget = ApplicationEndpoint & { readonly host: string }
 
+type AskNameServer = (server: string) => Promise<ApplicationReply>
+type Replies = [ApplicationTarget, ApplicationReply][]
 type ReadyProbe = { readonly probe: Promise<Probe>; readonly defaults: object }
 
 const TIMEOUT = '10s'
 const DEADLINE_MS = 25_000
 
-/** Probes applications with the drivers that probe hosts. These send one GET, and keep no body. */
+/** Probes applications with the drivers that probe hosts, which send one GET and keep no body, or with a DNS query. */
 export class ApplicationProbes {
   readonly #drivers: Readonly<Record<ApplicationProtocol, ProbeDriver>>
+  readonly #askNameServer: AskNameServer
   readonly #probes = new Map<ApplicationProtocol, ReadyProbe>()
 
-  constructor(drivers: Readonly<Record<ApplicationProtocol, ProbeDriver>>) {
+  constructor(drivers: Readonly<Record<ApplicationProtocol, ProbeDriver>>, askNameServer: AskNameServer) {
     this.#drivers = drivers
+    this.#askNameServer = askNameServer
   }
 
   async probe(
     targets: readonly ApplicationTarget[],
     signal: AbortSignal,
   ): Promise<ReadonlyMap<ApplicationTarget, ApplicationReply>> {
-    const replies = new Map<ApplicationTarget, ApplicationReply>()
-    const rounds = [...Map.groupBy(targets, ({ protocol }) => protocol)].map(async ([protocol, group]) => {
-      const { probe, defaults } = this.#getProbe(protocol)
-      const requests = group.map(({ host, port, path }, index) => ({
-        id: String(index),
-        address: host,
-        settings: { ...defaults, port, path },
-      }))
-      for (const result of await (await probe).round(requests, DEADLINE_MS, signal)) {
-        const target = group[Number(result.id)]
-        if (target !== undefined) replies.set(target, toReply(target, result))
-      }
+    const groups = Map.groupBy(targets, ({ protocol, isDns }) => (isDns ? 'dns' : protocol))
+    const rounds = [...groups].map(([protocol, group]) =>
+      protocol === 'dns' ? this.#query(group, signal) : this.#connect(protocol, group, signal),
+    )
+    return new Map((await Promise.all(rounds)).flat())
+  }
+
+  async #connect(protocol: ApplicationProtocol, targets: ApplicationTarget[], signal: AbortSignal): Promise<Replies> {
+    const { probe, defaults } = this.#getProbe(protocol)
+    const requests = targets.map(({ host, port, path }, index) => ({
+      id: String(index),
+      address: host,
+      settings: { ...defaults, port, path },
+    }))
+    const results = await (await probe).round(requests, DEADLINE_MS, signal)
+    return results.flatMap((result): Replies => {
+      const target = targets[Number(result.id)]
+      return target === undefined ? [] : [[target, toReply(target, result)]]
     })
-    await Promise.all(rounds)
-    return replies
+  }
+
+  /** A query cannot be cancelled, so a shutdown only stops waiting for it. */
+  async #query(targets: ApplicationTarget[], signal: AbortSignal): Promise<Replies> {
+    const { promise: cancellation, resolve } = Promise.withResolvers<ApplicationReply>()
+    using _ = addAbortListener(signal, () => resolve({ outcome: 'unknown', detail: 'the check was cancelled' }))
+    const queries = targets.map(async (target): Promise<Replies[number]> => {
+      const { host, port } = target
+      const server = port === DNS_PORT ? host : formatHostAndPort(host, port)
+      const reply = await Promise.race([this.#askNameServer(server), cancellation])
+      return [target, { ...reply, address: host, isReachable: reply.outcome === 'answered' }]
+    })
+    return await Promise.all(queries)
   }
 
   async close(): Promise<void> {

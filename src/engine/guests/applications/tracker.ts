@@ -113,7 +113,7 @@ export class ApplicationTracker implements ApplicationFacts {
     const history = isInterrupted(watchedMs, now.wallMs) ? endHistory(record.history, watchedMs) : record.history
     const report = buildApplicationReport(
       { ...watched, record: { ...record, history } },
-      findLastingBlocker(guest, watch.cluster, state(), applications.facts()),
+      findLastingBlocker(watched, watch.cluster, state(), applications.facts()),
     )
     if (gate?.getRefusalReason() === undefined) return report
     const excuse = { code: 'not-leader', sentence: 'Only the leading instance probes applications.' }

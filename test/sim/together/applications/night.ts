@@ -58,3 +58,11 @@ export async function open(
     choose: (choice) => daemon().applicationChoices().choose({ cluster: 'main', guest: id, by: 'anna' }, choice),
   }
 }
+
+/** Asks the daemon something that takes virtual time. */
+export async function ask({ site, wait }, question) {
+  const answers = []
+  void site.ask('the page', question).then((answer) => answers.push(answer))
+  await wait(1, () => answers.length > 0)
+  return answers[0]
+}

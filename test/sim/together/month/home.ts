@@ -26,12 +26,19 @@ export const HOMES = {
 /** The simulated clocks start at 08:00 on a Friday. */
 export const START_MS = 8 * HOUR_MS
 
-export const VMIDS = { nextcloud: 104, retired: 106, photos: 130, parked: 131 }
+export const VMIDS = { nextcloud: 104, retired: 106, pihole: 111, photos: 130, parked: 131 }
 
 /** The watchdog has to find these applications. That of `webshop` asks for a login, so only its port is watched. */
 const APPLICATIONS: Readonly<Record<string, Partial<GuestSpec>>> = {
   webshop: { agent: true, addresses: ['192.0.2.140'], applications: [{ port: 443, protocol: 'https', status: 401 }] },
   postgres: { agent: true, addresses: ['192.0.2.141'], applications: [{ port: 80, status: 404, startMs: MINUTE_MS }] },
+  // The configuration lists only its web page, so its DNS rings without a choice.
+  pihole: {
+    applications: [
+      { port: 80, status: 403 },
+      { port: 53, protocol: 'dns' },
+    ],
+  },
 }
 
 const FURTHER_GUESTS: readonly GuestSpec[] = [
@@ -176,11 +183,12 @@ function furnish(layout: Layout): Layout {
   const configure: Surroundings['configure'] = (home) => {
     const proposed = usual.configure(home) as { alerts: object; applications: object }
     const nextcloud = { vmid: VMIDS.nextcloud, restart: true, checks: [{ port: 8080 }] }
+    const pihole = { vmid: VMIDS.pihole, restart: true, checks: [{ port: 80 }] }
     return {
       ...proposed,
       // The default is the name of the machine that runs the test.
       alerts: { ...proposed.alerts, sender: 'watchdog' },
-      applications: { ...proposed.applications, guests: [nextcloud] },
+      applications: { ...proposed.applications, guests: [nextcloud, pihole] },
       channels: [
         { name: 'telegram', type: 'telegram', token: { env: 'TOKEN' }, chats: 42 },
         { name: 'slack', type: 'slack', webhook: { env: 'WEBHOOK' } },

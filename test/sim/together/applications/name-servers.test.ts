@@ -1,0 +1,200 @@
+import { expect, test } from 'vitest'
+import { buildApplicationList } from '../../../../src/http/page/application-rows.ts'
+import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
+import { buildPreview } from '../../../../src/http/page/preview.ts'
+import { listApplicationViews } from '../../../../src/http/views/applications.ts'
+import { ADDRESS, ask, open } from './night.ts'
+import { DNS, openPihole, WEB } from './pihole.ts'
+
+const DNS_ID = '53/udp'
+const PIHOLE = { applications: [{ port: 8096 }, { port: DNS, protocol: 'dns' }] }
+const RESTARTED = { discover: true, guests: [{ vmid: 103, restart: true }] }
+
+const listViews = ({ daemon, guest }) =>
+  listApplicationViews(daemon()).find((view) => view.guest === guest.id).applications
+/** Lists the open problems, each as the names of its alerts. */
+async function listProblems({ daemon }) {
+  const { problems } = await createOverviewBuilder(daemon())()
+  const findName = (id) => daemon().alerting.getIncident(id).incident.labels.alertname
+  const names = problems.map(({ alerts }) => alerts.map(findName))
+  return names.filter((each) => each.some((name) => /Application|Dns/.test(name)))
+}
+
+test('the scan finds a name server, and serves it with a protocol that older clients know', async () => {
+  const night = await open({ discover: true }, { guest: PIHOLE })
+  await night.wait(3)
+  const all = listApplicationViews(night.daemon()).flatMap(({ applications }) => applications)
+  expect(all.filter(({ isDns }) => isDns)).toMatchObject([
+    { id: DNS_ID, title: 'DNS (port 53/udp)', protocol: 'tcp', state: 'up', detail: 'the query was answered' },
+  ])
+  expect(night.probedAt(ADDRESS).filter((target) => target.includes(':53/'))).toEqual([])
+})
+
+test('a TCP check of port 53 does not hide a name server that accepts connections but hangs', async () => {
+  const guests = [{ vmid: 103, checks: [{ port: DNS, protocol: 'tcp' }] }]
+  const night = await open({ discover: true, guests }, { guest: PIHOLE })
+  await night.wait(3)
+  night.act('application-die', { port: DNS, how: 'timeout' })
+  await night.wait(8)
+  expect(listViews(night).map(({ id, state }) => `${id} ${state}`)).toEqual(['53 up', '53/udp down', '8096 up'])
+})
+
+test.each([
+  ['its web page rings', [{ do: 'confirm', id: '8096' }], 'CRITICAL'],
+  ['its web page only warns', [], 'WARNING'],
+  ['its web page is not watched', [{ do: 'stop-watching', id: '8096' }], 'WARNING'],
+  ['the owner has chosen "Let it ring"', [{ do: 'confirm', id: DNS_ID }], 'CRITICAL'],
+  [
+    'the owner has chosen "Only warn" beside a web page that rings',
+    [
+      { do: 'confirm', id: '8096' },
+      { do: 'unconfirm', id: DNS_ID },
+    ],
+    'WARNING',
+  ],
+  [
+    'it was renamed while its web page still rang',
+    [
+      { do: 'confirm', id: '8096' },
+      { do: 'rename', id: DNS_ID, name: 'Unbound' },
+      { do: 'unconfirm', id: '8096' },
+    ],
+    'WARNING',
+  ],
+])('if %s, a dead DNS is reported as %s', async (_, choices, level) => {
+  const { wait, act, choose, levels } = await open({ discover: true }, { guest: PIHOLE })
+  await wait(3)
+  for (const choice of choices) expect(choose(choice).ok).toBe(true)
+  act('application-die', { port: DNS })
+  await wait(5)
+  expect(levels()).toEqual([])
+  await wait(5)
+  expect(levels()).toEqual([level])
+})
+
+test.each([
+  ['its DNS', DNS],
+  ['its DNS and its web page', undefined],
+])('a name server that loses %s rings once, in one problem with the watchdog’s own alert', async (_, port) => {
+  const night = await openPihole()
+  const { wait, act, phone } = night
+  act('application-die', { port, how: 'timeout' })
+  await wait(40)
+  expect(phone.rings.map(({ text }) => text)).toEqual([expect.stringContaining('DNS (port 53/udp)')])
+  expect(await listProblems(night)).toEqual([expect.arrayContaining(['PveApplicationDown', 'WatchdogDnsFailing'])])
+  const { length } = phone.posts
+  act('application-revive')
+  await wait(10)
+  expect(phone.posts.slice(length)).toMatchObject([{ status: 'resolved' }])
+})
+
+test.each([
+  [20, 1],
+  [70, 2],
+])('if the web page dies %i minutes after its DNS, there are %i rings', async (minutes, rings) => {
+  const { wait, act, phone } = await openPihole()
+  act('application-die', { port: DNS })
+  await wait(minutes)
+  act('application-die', { port: WEB })
+  await wait(10)
+  expect(phone.rings).toHaveLength(rings)
+})
+
+test('a DNS that may be off for an hour still shares its problem with the watchdog’s own alert', async () => {
+  const night = await openPihole()
+  night.choose({ do: 'set-down-after', id: DNS_ID, downAfterMs: 3_600_000 })
+  night.act('application-die', { port: DNS })
+  await night.wait(70)
+  expect([night.phone.rings.length, (await listProblems(night)).length]).toEqual([1, 1])
+})
+
+test('four minutes of an update give only the warning about the watchdog’s own name server', async () => {
+  const { wait, act, phone } = await openPihole({ restarts: true })
+  act('application-die', { survivesRestart: true })
+  await wait(4)
+  act('application-revive')
+  await wait(20)
+  expect(phone.posts.filter(({ isSilent }) => !isSilent)).toMatchObject([{ severity: 'warning' }])
+})
+
+test('a name server is not blamed for an hour without internet', async () => {
+  const night = await openPihole({ restarts: true })
+  night.site.network.isInternetDown = true
+  await night.wait(60)
+  expect([listViews(night).map(({ state }) => state), night.countReboots()]).toEqual([['up', 'up'], 0])
+})
+
+test('a name server whose web page and DNS are dead is restarted without a ring', async () => {
+  const night = await openPihole({ restarts: true })
+  night.act('application-die')
+  await night.wait(8)
+  expect(await listProblems(night)).toHaveLength(1)
+  await night.wait(20)
+  expect([night.countReboots(), night.phone.rings, await listProblems(night)]).toEqual([1, [], []])
+})
+
+test('a name server whose DNS answers is not restarted, and its ring says why', async () => {
+  const { wait, act, phone, countReboots } = await openPihole({ restarts: true })
+  act('application-die', { port: WEB })
+  await wait(30)
+  expect(countReboots()).toBe(0)
+  expect(phone.rings.map(({ text }) => text)).toEqual([expect.stringContaining('It is the name server, and its DNS')])
+})
+
+test.each([
+  [false, 0],
+  [true, 1],
+])('if "essential" is %s for a DNS that dies alone, there are %i restarts', async (isEssential, reboots) => {
+  const { wait, act, choose, countReboots } = await openPihole({ restarts: true })
+  if (isEssential) choose({ do: 'mark-essential', id: DNS_ID, isEssential })
+  act('application-die', { port: DNS })
+  await wait(30)
+  expect(countReboots()).toBe(reboots)
+})
+
+test('a name server whose DNS is not watched is never restarted', async () => {
+  const { wait, act, choose, countReboots } = await openPihole({ restarts: true })
+  choose({ do: 'stop-watching', id: DNS_ID })
+  act('application-die')
+  await wait(30)
+  expect(countReboots()).toBe(0)
+})
+
+test.each([
+  [[], 8096, ['reboot']],
+  [['provides-name-server'], 8096, []],
+  [['provides-name-server'], undefined, ['reboot']],
+  [['provides-name-server', 'provides-upsd'], undefined, []],
+])('a guest with the tags %j whose dead port is %s gets %j', async (tags, port, expected) => {
+  const { wait, act, requests } = await open(RESTARTED, { guest: { ...PIHOLE, tags } })
+  await wait(3)
+  act('application-die', { port })
+  await wait(30)
+  expect(requests()).toEqual(expected)
+})
+
+test('a router that is also the name server is not restarted', async () => {
+  const guest = { ...PIHOLE, addresses: ['192.0.2.1'], tags: ['provides-name-server'] }
+  const night = await open(RESTARTED, { guest })
+  await night.wait(3)
+  night.act('application-die')
+  await night.wait(30)
+  expect([night.requests(), listViews(night).map(({ state }) => state)]).toEqual([[], ['down', 'down']])
+})
+
+test('the page offers restarts for a name server, and explains them', async () => {
+  const night = await open({ discover: true }, { guest: { ...PIHOLE, tags: ['provides-name-server'] } })
+  await night.wait(3)
+  const findRows = async () =>
+    (await ask(night, buildApplicationList)).guests.find(({ guest }) => guest === night.guest.id)
+  expect(await findRows()).toMatchObject({ isConsentOffered: true })
+  const choice = { do: 'allow-restart', isAllowed: true }
+  const action = { order: 'choose-application', cluster: 'main', guest: night.guest.id, choice }
+  const { will } = (await ask(night, (daemon) => buildPreview(daemon, action))).value
+  expect(will.join(' ')).toMatch(/A DNS that answers does not count.*essential only if.*once its DNS is down too/)
+  night.choose(choice)
+  expect((await findRows()).applications.map(({ url, outlook }) => [url, outlook.label])).toEqual([
+    [undefined, 'Only warns, restarts if all fail'],
+    [`http://${ADDRESS}:8096/`, 'Only warns, restarts if all fail'],
+  ])
+})

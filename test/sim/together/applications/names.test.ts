@@ -1,0 +1,107 @@
+import { expect, test } from 'vitest'
+import { createMetrics } from '../../../../src/http/metrics/metrics.ts'
+import { buildApplicationList } from '../../../../src/http/page/application-rows.ts'
+import { buildPreview } from '../../../../src/http/page/preview.ts'
+import { listApplicationViews } from '../../../../src/http/views/applications.ts'
+import { ADDRESS, ask, open } from './night.ts'
+
+const DNS = 53
+const PIHOLE = { applications: [{ port: 8096 }, { port: DNS, protocol: 'dns' }] }
+const GITEA = { port: 3000, title: 'Gitea: Git with a cup of tea' }
+
+const listTitles = ({ daemon, guest }) =>
+  listApplicationViews(daemon())
+    .find((view) => view.guest === guest.id)
+    .applications.map(({ title }) => title)
+const listRequests = ({ site }) => site.titleRequests.filter((url) => url.includes(ADDRESS))
+
+test('the first scan names each application by its port or its title, which is read only once', async () => {
+  const applications = [
+    GITEA,
+    { port: 8080, title: 'Login' },
+    { port: 8096, title: 'Jellyfin' },
+    { port: 8123, title: 'My house' },
+    { port: 9000, title: 'Secret', status: 401 },
+  ]
+  const night = await open({ discover: true }, { guest: { applications } })
+  await night.wait(1)
+  const titles = ['Gitea (port 3000)', 'port 8080', 'Jellyfin (port 8096)', 'Home Assistant (port 8123)', 'port 9000']
+  expect(listTitles(night)).toEqual(titles)
+  night.choose({ do: 'confirm', id: '9000' })
+  night.site.watchdog.kill()
+  await night.wait(90)
+  expect(listTitles(night)).toEqual(titles)
+  expect(listRequests(night)).toEqual([3000, 8080, 8096].map((port) => `http://${ADDRESS}:${port}/`))
+})
+
+test('the owner’s name wins, and without it the title’s returns', async () => {
+  const guests = [{ vmid: 103, checks: [{ port: 8080, name: 'Feeds' }] }]
+  const applications = [GITEA, { port: 8080, title: 'Miniflux' }]
+  const night = await open({ discover: true, guests }, { guest: { applications } })
+  night.choose({ do: 'rename', id: '3000', name: 'Code' })
+  expect(listTitles(night)).toEqual(['Code (port 3000)', 'Feeds (port 8080)'])
+  night.choose({ do: 'rename', id: '3000' })
+  expect([listTitles(night)[0], listRequests(night).length]).toEqual(['Gitea (port 3000)', 1])
+})
+
+test('an application that gets its name while its alert is open keeps its labels and metrics, and causes no post', async () => {
+  const guests = [{ vmid: 103, checks: [{ port: 3000 }] }]
+  const dead = { ...GITEA, fault: { how: 502, sinceMs: 0, survivesRestart: true } }
+  const night = await open({ guests }, { guest: { applications: [dead] } })
+  await night.wait(10)
+  night.act('application-revive')
+  await night.wait(60)
+  const posts = night.guestPosts().filter((text) => text.includes('3000'))
+  expect(posts).toEqual([expect.stringMatching(/CRITICAL The application/), expect.stringMatching(/RESOLVED.*Gitea/s)])
+  const [{ labels }] = night
+    .daemon()
+    .alerting.list({ limit: 99 })
+    .filter(({ labels }) => labels.application)
+  expect(JSON.stringify(labels)).not.toContain('Gitea')
+  const metrics = createMetrics(night.daemon())
+  expect(await metrics.scrape()).toMatch(/application_up\{[^}]*application="3000"\} 1/)
+  metrics.close()
+})
+
+test('a Plex is asked for /identity, and its link leads to its start page', async () => {
+  const night = await open({ discover: true }, { guest: { applications: [{ port: 32400 }] } })
+  expect(night.probedAt(ADDRESS).filter((target) => target.includes('32400'))).toEqual([
+    `http://${ADDRESS}:32400/identity`,
+  ])
+  const { guests } = await ask(night, buildApplicationList)
+  expect(guests.find(({ guest }) => guest === night.guest.id).applications).toMatchObject([
+    { id: '32400', url: `http://${ADDRESS}:32400/` },
+  ])
+})
+
+test.each([
+  [301, ['reboot']],
+  [308, ['reboot']],
+  [302, []],
+])('if port 80 answers with %i while port 443 is down, the guest gets %j', async (status, expected) => {
+  const applications = [
+    { port: 80, status },
+    { port: 443, protocol: 'https' },
+  ]
+  const night = await open({ discover: true, guests: [{ vmid: 103, restart: true }] }, { guest: { applications } })
+  await night.wait(3)
+  night.act('application-die', { port: 443, how: 502 })
+  await night.wait(20)
+  expect(night.requests()).toEqual(expected)
+  expect(night.guestPosts().join().includes('Another application')).toBe(status === 302)
+})
+
+test.each([
+  [{ protocol: 'dns', port: DNS }, /^The check works: the query was answered\./],
+  [{ protocol: 'tcp', port: 8096 }, /^The check works/],
+  [{ protocol: 'https', port: 8096 }, /The check fails now/],
+  [{ protocol: 'http', port: 7000 }, /The check fails now: connection refused\./],
+])('the check %j is tried before it is added, and can be added either way', async (check, sentence) => {
+  const night = await open({ guests: [] }, { guest: PIHOLE })
+  const choice = { do: 'add', path: '/', ...check }
+  const action = { order: 'choose-application', cluster: 'main', guest: night.guest.id, choice }
+  const { will, against, refused } = (await ask(night, (daemon) => buildPreview(daemon, action))).value
+  expect([...will, ...against].join(' ')).toMatch(sentence)
+  expect([refused, night.daemon().state().guestApplications]).toEqual([undefined, {}])
+  expect(night.choose(choice).ok).toBe(true)
+})
