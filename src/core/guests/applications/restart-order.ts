@@ -13,13 +13,15 @@ import type { Instant } from '../../time.ts'
 import type { Interruption, OrderWarning } from '../order-warnings.ts'
 import { findClusterResetBlocker } from '../recover.ts'
 import { findExcuse, type Surroundings } from './excuses.ts'
-import { isOnlyLooping, listWatched, wasUnavailableInThisRun } from './health.ts'
-import { formatApplication } from './ports.ts'
+import { findDown, isOnlyLooping, listWatched, wasUnavailableInThisRun } from './health.ts'
+import { DNS_ID, formatApplication } from './ports.ts'
+import { isRedirectToDeadPort } from './protocols.ts'
 import {
   checkOwnGuest,
   checkPrivilege,
   checkProviderTag,
   collectRestartEvidence,
+  isNameServerTag,
   type RestartContext,
   type WatchedGuest,
 } from './restart-evidence.ts'
@@ -27,7 +29,6 @@ import {
 // An operator may order a restart. This file says what refuses that order, and what only earns a warning.
 
 const NAME_SERVER: Interruption = { id: 'name-server', title: 'the name server' }
-const NAME_SERVER_TAG = /^provides-name-server(?:\.|$)/i
 
 export function findOrderHold(state: State, target: HoldTarget, now: Instant): Hold | undefined {
   return listActiveHolds(state, 'guest-order', target, now)[0]
@@ -94,14 +95,15 @@ function warnOfDependants(watched: WatchedGuest, { state, model }: Surroundings)
 
 function warnOfProviderTag(watched: WatchedGuest): OrderWarning | undefined {
   const { guest } = watched
-  const otherNeed = checkProviderTag({ ...guest, tags: guest.tags.filter((tag) => !NAME_SERVER_TAG.test(tag)) })
+  const otherNeed = checkProviderTag({ tags: guest.tags.filter((tag) => !isNameServerTag(tag)) })
   if (otherNeed !== undefined) return otherNeed
   const need = checkProviderTag(guest)
   return need && toNameServerWarning(watched, need.sentence)
 }
 
-function toNameServerWarning(_watched: WatchedGuest, sentence: string): OrderWarning {
-  return { code: 'name-server', sentence, subjects: [NAME_SERVER] }
+/** A ring need not name a name server that is dead already. */
+function toNameServerWarning(watched: WatchedGuest, sentence: string): OrderWarning {
+  return { code: 'name-server', sentence, subjects: findDown(watched, DNS_ID) === undefined ? [NAME_SERVER] : [] }
 }
 
 function warnOfHost({ guest }: WatchedGuest, { toHoldTarget }: Surroundings): OrderWarning | undefined {
@@ -112,9 +114,9 @@ function warnOfHost({ guest }: WatchedGuest, { toHoldTarget }: Surroundings): Or
 }
 
 function warnOfAnswering(watched: WatchedGuest): OrderWarning | undefined {
-  const answering = listWatched(watched).filter(
-    ({ id }) => watched.observations.health[id]?.reply.outcome === 'answered',
-  )
+  const answering = listWatched(watched)
+    .filter(({ id }) => watched.observations.health[id]?.reply.outcome === 'answered')
+    .filter((application) => !isRedirectToDeadPort(watched, application))
   if (answering.length === 0) return undefined
   return {
     code: 'answering',
@@ -125,7 +127,8 @@ function warnOfAnswering(watched: WatchedGuest): OrderWarning | undefined {
 }
 
 function toInterruption(application: Application): Interruption {
-  return { id: `application/${application.id}`, title: application.name ?? formatApplication(application) }
+  const id = application.id === DNS_ID ? NAME_SERVER.id : `application/${application.id}`
+  return { id, title: application.name ?? formatApplication(application) }
 }
 
 function warnOfDryRun({ state }: Surroundings): OrderWarning | undefined {

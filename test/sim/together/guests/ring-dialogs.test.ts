@@ -3,6 +3,7 @@ import { GuestRemedyService } from '../../../../src/engine/guests/remedies.ts'
 import { ALL_PRIVILEGES } from '../../../../src/lab/servers/pve/options.ts'
 import { deepTest } from '../../../support/sampling.ts'
 import { CHECKED, OTHER_CHECKED, open } from '../applications/night.ts'
+import { DNS, openPihole, WEB } from '../applications/pihole.ts'
 import { countWords, MAX_RING_WORDS } from '../sites/arrivals.ts'
 import { Phone } from './phone.ts'
 
@@ -82,6 +83,46 @@ test('the ring for a guest that is tagged as the name server says so, and a pres
   expect(rung.text).toContain('The restart also interrupts the name server.')
   await press(RESTART)
   expect(requests()).toEqual(['reboot'])
+})
+
+test.each([
+  ['its web page', WEB, [expect.stringMatching(/ also interrupts the name server\.$/)]],
+  ['its DNS', DNS, [expect.stringMatching(/ also interrupts (?!.*(?:name server|DNS))/)]],
+  ['both', undefined, []],
+])(
+  'the ring for a name server that loses %s names what still answers once, and has the button',
+  async (_, port, said) => {
+    const { act, wait, phone, countReboots } = await openPihole()
+    act('application-die', { port })
+    await wait(10)
+    const [{ text }] = phone.rings
+    expect(text.split('\n').filter((line) => line.includes('interrupts'))).toEqual(said)
+    expect(countWords(text)).toBeLessThanOrEqual(MAX_RING_WORDS)
+    phone.press(RESTART)
+    await wait(15)
+    expect([countReboots(), phone.rings.length, phone.posts.at(-1).status]).toEqual([1, 1, 'resolved'])
+  },
+)
+
+test('a press is refused if the DNS that was dead at its ring answers again', async () => {
+  const { act, wait, phone, countReboots } = await openPihole()
+  act('application-die')
+  await wait(10)
+  act('application-revive', { port: DNS })
+  phone.press(RESTART)
+  await wait(1)
+  expect([countReboots(), phone.answers]).toEqual([0, [expect.stringContaining('would also interrupt DNS,')]])
+})
+
+test.each([
+  [301, false],
+  [302, true],
+])('if port 80 answers %i while port 443 is down, a ring names it: %s', async (status, isNamed) => {
+  const guest = { applications: [{ port: 80, status }, { port: 443 }] }
+  const strike = ({ act }) => act('application-die', { port: 443, how: 502 })
+  const { rung, press, requests } = await ring(strike, { ports: [80, 443], guest })
+  await press(RESTART)
+  expect([rung.text.includes('interrupts App 80'), requests()]).toEqual([isNamed, ['reboot']])
 })
 
 test.each([
