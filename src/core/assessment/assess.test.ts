@@ -115,6 +115,9 @@ describe('the failures of a day', () => {
     expect(second).toEqual({ startsMs: [agoMs(30), agoMs(7)], isOpen: true })
     expect(follow(second, relapsed(true))).toBe(second)
     expect(follow(first, relapsed(false))).toBe(first)
+    // The application has been down for less long than its guest, so that its relapse counts at once, but only once.
+    const reopened = follow({ startsMs: [agoMs(40)] }, relapsed(false))
+    expect(follow(reopened, relapsed(true)).startsMs).toEqual([agoMs(40), agoMs(7)])
   })
 
   test('count one only once if a stop has interrupted it', () => {

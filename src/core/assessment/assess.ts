@@ -8,7 +8,7 @@ import { type Instant, MINUTE_MS } from '../time.ts'
 import { listApplicationFailures } from './applications.ts'
 import { findStanding, type Standing } from './condition.ts'
 import { listExcuses } from './excuses.ts'
-import { findRelapseMs, listFailureStarts, REPEATED_FAILURE_COUNT } from './outages.ts'
+import { findGuestRelapse, listFailureStarts, REPEATED_FAILURE_COUNT } from './outages.ts'
 import {
   type ApplicationFailure,
   EXCUSE_EFFECTS,
@@ -47,7 +47,7 @@ export function assessGuest(guest: GuestModel, facts: GuestFacts): GuestAssessme
   const assessment = { ...standing, sinceMs, isLeftOff: isLeftOff(guest, standing), excuses, report, applications }
   if (!hasFailed(guest, assessment, facts)) return assessment
   const nowMs = facts.now.wallMs
-  const failureCount = listFailureStarts(outages, sinceMs ?? nowMs, nowMs, findRelapseMs(applications)).length
+  const failureCount = listFailureStarts(outages, sinceMs ?? nowMs, nowMs, findGuestRelapse(applications)).length
   // The third failure rings even if a reset is about to cure it.
   const isRepeated = failureCount >= REPEATED_FAILURE_COUNT
   return { ...assessment, failureCount, excuses: excuses.filter(({ code }) => code !== 'reset' || !isRepeated) }

@@ -1,3 +1,4 @@
+import type { Relapse } from '../state/features/applications.ts'
 import type { GuestOutages } from '../state/features/guests.ts'
 import { DAY_MS, MINUTE_MS } from '../time.ts'
 import type { ApplicationFailure, GuestAssessment } from './types.ts'
@@ -10,28 +11,28 @@ export const REPEATED_FAILURE_COUNT = 3
 const MAX_STARTS = 20
 
 /**
- * Adds the start of the present failure. One that a stop or a boot has only interrupted is not counted again. `relapsedMs`
- * is a further failure within the same outage.
+ * Adds the start of the present failure. One that a stop or a boot has only interrupted is not counted again. A relapse
+ * is, once it has lasted, so that the short failures of a restart loop are all one.
  */
 export function listFailureStarts(
   outages: GuestOutages | undefined,
   sinceMs: number,
   nowMs: number,
-  relapsedMs?: number,
+  relapse?: Relapse,
 ): readonly number[] {
   const recent = (outages?.startsMs ?? []).filter((ms) => Math.abs(nowMs - ms) < DAY_MS)
   const lastMs = recent.at(-1)
-  const startMs = relapsedMs ?? sinceMs
-  const isSameOutage = outages?.isOpen && relapsedMs === undefined
-  const isKnown = lastMs !== undefined && (isSameOutage || startMs - lastMs < MINUTE_MS)
-  return isKnown ? recent : [...recent, Math.round(startMs)].slice(-MAX_STARTS)
+  const isLast = (startMs: number) => lastMs !== undefined && startMs - lastMs < MINUTE_MS
+  const isOpen = lastMs !== undefined && outages?.isOpen
+  const isKnown = relapse?.isLasting ? isLast(relapse.sinceMs) : isOpen || isLast(sinceMs)
+  return isKnown ? recent : [...recent, Math.round(relapse?.sinceMs ?? sinceMs)].slice(-MAX_STARTS)
 }
 
-/** Returns when a guest that had briefly worked failed again. The short failures of a restart loop are all one. */
-export function findRelapseMs(applications: readonly ApplicationFailure[]): number | undefined {
+/** A guest has worked in between only if each of its dead applications has. Returns the earliest of their relapses. */
+export function findGuestRelapse(applications: readonly ApplicationFailure[]): Relapse | undefined {
   const relapses = applications.filter(({ rings }) => rings).map(({ application }) => application.relapse)
-  const times = relapses.flatMap((relapse) => (relapse?.isLasting ? relapse.sinceMs : []))
-  return times.length > 0 && times.length === relapses.length ? Math.min(...times) : undefined
+  if (!relapses.every((relapse) => relapse !== undefined)) return undefined
+  return relapses.toSorted((a, b) => a.sinceMs - b.sinceMs)[0]
 }
 
 /** Returns `before` itself if nothing has changed. `isAnyFailing` says whether an application has yet to answer. */
@@ -46,6 +47,6 @@ export function followOutages(
     if (hasEnded) return { startsMs: before.startsMs }
   }
   if (failureCount === undefined) return before
-  const startsMs = listFailureStarts(before, sinceMs ?? nowMs, nowMs, findRelapseMs(applications))
+  const startsMs = listFailureStarts(before, sinceMs ?? nowMs, nowMs, findGuestRelapse(applications))
   return before?.isOpen && startsMs.at(-1) === before.startsMs.at(-1) ? before : { startsMs, isOpen: true }
 }

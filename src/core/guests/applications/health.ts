@@ -8,10 +8,10 @@ import {
   type ApplicationRecord,
   type ApplicationReply,
   type ApplicationRun,
-  type ApplicationStatus,
   DOWN_AFTER_MS,
   type DownApplication,
   type GuestApplications,
+  type Relapse,
 } from '../../state/features/applications.ts'
 import { addMs, elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../time.ts'
 import { followLostAddress } from './addresses.ts'
@@ -258,7 +258,7 @@ function hasKeptFailing(guest: GuestApplications, id: string): boolean {
   return !mayBeStarting(guest, id) && (measureOutcomeMs(guest, id, 'failed') ?? 0) >= DOWN_AFTER_MS
 }
 
-export function findRelapse(guest: GuestApplications, id: string): ApplicationStatus['relapse'] {
+export function findRelapse(guest: GuestApplications, id: string): Relapse | undefined {
   const { observations, now } = guest
   const { failedAt } = observations.health[id] ?? {}
   const down = findDown(guest, id)

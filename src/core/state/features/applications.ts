@@ -70,6 +70,9 @@ export type ClusterApplicationPolicy = {
   readonly guests: ReadonlyMap<number, ApplicationPolicy>
 }
 
+/** A failure that follows an answer within an outage. It is lasting once it would be an outage by itself. */
+export type Relapse = { readonly sinceMs: number; readonly isLasting: boolean }
+
 /** An application that is down. Those that failed together share `outageMs`, also across guests. */
 export type DownApplication = {
   readonly id: string
@@ -354,8 +357,7 @@ export type ApplicationStatus = Application & {
   readonly isProvenDown: boolean
   /** For how long its probes have failed since it last answered. A long time in which it was not probed does not count. */
   readonly failedForMs?: number
-  /** Set if it has answered during its outage, and is failing again. That lasts once it would be an outage by itself. */
-  readonly relapse?: { readonly sinceMs: number; readonly isLasting: boolean }
+  readonly relapse?: Relapse
   /** Whether it has answered its last probe. That is also known during a backup, in which its state is not. */
   readonly isAnswering?: boolean
   /** Set if it has not answered since a recent boot of its guest. */
