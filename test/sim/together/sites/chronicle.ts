@@ -39,8 +39,6 @@ export type Absence = {
   readonly isInOwnersShutdown?: boolean
   /** Whether a guest stopped while upsd was still silent after it had last reported the battery. */
   readonly isMainsUnknown?: boolean
-  /** Whether a guest went down while pveproxy did not run on its node. */
-  readonly isBehindClosedPort?: boolean
   /** Whether the node of a guest failed before a poll could show that the guest had stopped. */
   readonly isStopUnseen?: boolean
 }
@@ -286,7 +284,6 @@ export class Chronicle {
       isWithNode,
       isInOwnersShutdown,
       isMainsUnknown,
-      isBehindClosedPort: node?.host.isWebServiceBroken,
     })
   }
 

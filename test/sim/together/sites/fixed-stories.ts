@@ -1150,4 +1150,13 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [10.8, 'guest started', 'photos'],
     ],
   },
+  'a VM that hangs before its agent could be asked in that boot is reported': {
+    broke: 'not reported',
+    site: { nodes: '1', watchdog: 'guest', guestStop: 'quickest', bootSeconds: '120', agent: 'webshop' },
+    episodes: [
+      [0.174, 'reboot', 'pve1'],
+      [0.763, 'pveproxy fails', 'pve1', 15],
+      [3.909, 'guest hangs', 'webshop', 25],
+    ],
+  },
 }

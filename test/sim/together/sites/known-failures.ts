@@ -342,11 +342,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'started against its owner', 'powered off just before its node failed'),
   },
   {
-    title: 'a VM that hangs before its agent could be asked in that boot gets only a late warning',
-    story: drawStory(1000115),
-    matches: (finding) => is(finding, 'not reported', 'hung while pveproxy was down', 'single node'),
-  },
-  {
     title: 'the site is shut down after mains has returned if the owner has shut upsd down on battery',
     story: drawStory(1000039),
     matches: (finding) =>
