@@ -10,6 +10,8 @@ import type { ApplicationFailure, Excuse, GuestFacts } from './types.ts'
 
 /** However its restart is delayed, an application rings once its probes have failed for this long. */
 const RESTART_PATIENCE_MS = 28.5 * MINUTE_MS
+/** By then, the applications that failed up to three minutes later are down too. */
+const WITH_OTHERS_MS = 10 * MINUTE_MS
 /** An application gets this long after its guest's first sign of life, even if the boot was stuck until then. */
 const AFTER_SIGN_MS = 2.5 * MINUTE_MS
 
@@ -44,6 +46,7 @@ export function listApplicationFailures(
     const excuses = [
       guestExcuse,
       findRestartExcuse(guest, report, application, facts),
+      findImminentRestartExcuse(report, sinceMs),
       probeExcuse,
       ...(rings ? listOwnersWork(guest, report, sinceMs, application, facts) : []),
       guestExcuse && SUPERSEDED,
@@ -106,6 +109,26 @@ function findRestartExcuse(
     return { code: 'repair', sentence: 'The guest is being restarted.', sinceMs }
   const untilMs = findPatienceEndMs(guest, failedForMs, facts)
   return { code: 'repair', sentence: 'A restart has been announced.', sinceMs, untilMs }
+}
+
+/** Applications seldom fail in the same minute. The first waits for the others if the guest will then be restarted. */
+function findImminentRestartExcuse(
+  { mayRestart, restart, restartHold, applications }: ApplicationReport,
+  sinceMs: number,
+): Excuse | undefined {
+  const isHeld = restartHold !== undefined && restartHold.code !== 'name-server'
+  if (!mayRestart || restart !== undefined || isHeld) return undefined
+  const others = applications.filter(
+    ({ state, isDns, isRedirectToDeadPort }) =>
+      !['down', 'ignored', 'learning'].includes(state) && !(state === 'up' && (isDns || isRedirectToDeadPort)),
+  )
+  const willBeDown = ({ state, downAfterMs }: ApplicationStatus) => state === 'failing' && downAfterMs === undefined
+  if (others.length === 0 || !others.every(willBeDown)) return undefined
+  return {
+    code: 'settling',
+    sentence: 'The guest’s other applications are failing too.',
+    untilMs: sinceMs + WITH_OTHERS_MS,
+  }
 }
 
 function findProbeExcuse(

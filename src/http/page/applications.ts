@@ -140,12 +140,15 @@ function previewAddition(
     `The watchdog will probe ${formatApplication(application)} in ${view.title} about once a minute.`,
     describeRing(view.downAfterMs),
   ]
-  if (outcome === 'answered') return { will: [`The check works: ${reason}.`, ...will], facts: outcome }
+  const against = view.applications
+    .filter(({ id, state }) => id === application.id && state !== 'learning' && state !== 'ignored')
+    .map(({ title }) => `This replaces the present check of ${title}, and your choices for it.`)
+  if (outcome === 'answered') return { will: [`The check works: ${reason}.`, ...will], against, facts: outcome }
   const warning =
     outcome === 'failed'
       ? `The check fails now: ${reason}. Correct it, or add it all the same if the application will start soon.`
       : `The check could not be tried. ${capitalize(reason)}.`
-  return { will, against: [warning], facts: outcome }
+  return { will, against: [warning, ...against], facts: outcome }
 }
 
 function previewUndoneConfirmation(subject: string, { state, isEssential }: ApplicationView): PreviewDetails {

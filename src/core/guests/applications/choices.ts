@@ -9,7 +9,8 @@ import {
   type GuestApplications,
 } from '../../state/features/applications.ts'
 import type { ServiceChange, State } from '../../state/types.ts'
-import { listApplications, listAsChosen, listLearning } from './health.ts'
+import { listLearning } from './health.ts'
+import { listAsChosen } from './listing.ts'
 import { withName } from './names.ts'
 import { COMMON_APPLICATIONS, explainForbiddenPort, formatApplication, type PortCheck, toApplication } from './ports.ts'
 import { avoidsLogin } from './protocols.ts'
@@ -54,7 +55,7 @@ export function applyChoice(guest: GuestApplications, choice: ApplicationChoice)
     application.origin === 'found' ? { ...application, origin: 'confirmed', avoidsLogin: undefined } : application
   switch (choice.do) {
     case 'confirm':
-      return store(guest, { ...confirmed, isIgnored: false }, 'turned on ringing for')
+      return confirm(guest, confirmed)
     case 'unconfirm':
       return undoConfirmation(guest, application)
     case 'rename':
@@ -76,10 +77,18 @@ export function applyChoice(guest: GuestApplications, choice: ApplicationChoice)
   }
 }
 
+function confirm(guest: GuestApplications, application: Application): ChoiceResult {
+  const titleNames = application.isIgnored ? forgetTitle(guest.record, application) : guest.record.titleNames
+  const record = { ...guest.record, titleNames }
+  return store({ ...guest, record }, { ...application, isIgnored: false }, 'turned on ringing for')
+}
+
 function setDownAfter(guest: GuestApplications, application: Application, downAfterMs?: number): ChoiceResult {
   if (guest.policy.downAfterMs !== undefined) return CONFIGURED
   const verb = `allowed ${formatDurationText(downAfterMs ?? DOWN_AFTER_MS)} of downtime for`
-  return store(guest, { ...application, downAfterMs }, verb)
+  // A DNS without a time of its own would have that of the other applications.
+  const usualMs = application.isDns ? DOWN_AFTER_MS : undefined
+  return store(guest, { ...application, downAfterMs: downAfterMs ?? usualMs }, verb)
 }
 
 function addApplication(guest: GuestApplications, choice: Extract<ApplicationChoice, { do: 'add' }>): ChoiceResult {
@@ -102,7 +111,11 @@ function undoConfirmation(guest: GuestApplications, application: Application): C
 function rename(guest: GuestApplications, application: Application, name: string | undefined): ChoiceResult {
   if (!isListed(guest, application)) return NOT_WATCHED
   const usual = application.origin === 'added' ? undefined : COMMON_APPLICATIONS.find(({ id }) => id === application.id)
-  return store(guest, { ...application, name: name ?? usual?.name }, `renamed ${formatApplication(application)} to`)
+  return store(
+    guest,
+    { ...application, name: name ?? usual?.name },
+    `renamed ${formatTitle(guest.record, application)} to`,
+  )
 }
 
 /** Its outage ends with it, and so do its alert and a restart that was announced only for it. */
@@ -115,15 +128,24 @@ function deleteApplication({ record, now }: GuestApplications, application: Appl
   const absences = record.absences?.filter(({ id }) => id !== application.id)
   const stalls = record.stalls?.filter(({ id }) => id !== application.id)
   const { [application.id]: _, ...logins } = record.logins ?? {}
+  const titleNames = forgetTitle(record, application)
   return {
     ok: true,
-    record: { ...record, applications, down, absences, stalls, logins, chosenMs: now.wallMs },
-    clause: `deleted ${formatApplication(application)} from`,
+    record: { ...record, applications, down, absences, stalls, logins, titleNames, chosenMs: now.wallMs },
+    clause: `deleted ${formatTitle(record, application)} from`,
   }
 }
 
-const isListed = (guest: GuestApplications, { id }: Application) =>
-  listApplications(guest).some((each) => each.id === id)
+const formatTitle = (record: ApplicationRecord, application: Application) =>
+  formatApplication(withName(record, application))
+
+/** Another application may be on this port when it is watched again. */
+function forgetTitle({ titleNames }: ApplicationRecord, { port }: Application): ApplicationRecord['titleNames'] {
+  const { [port]: _, ...others } = titleNames ?? {}
+  return titleNames && others
+}
+
+const isListed = (guest: GuestApplications, { id }: Application) => listAsChosen(guest).some((each) => each.id === id)
 
 /** Applies answers that were given in bulk. They change no probe, because some applications lock a client out. */
 export function applyAnswers(
@@ -132,7 +154,7 @@ export function applyAnswers(
 ): Result<{ record: ApplicationRecord }, CodedFailure<ChoiceFailure>> {
   let { record } = guest
   for (const { id, rings } of answers) {
-    const application = listApplications(guest).find((each) => each.id === id)
+    const application = listAsChosen(guest).find((each) => each.id === id)
     if (application?.origin !== 'found' && application?.origin !== 'confirmed')
       return failure('not-found', `The watchdog has found no application ${id} in it. List the applications again.`)
     const choice = rings ? ({ origin: 'confirmed' } as const) : ONLY_WARNS
@@ -159,7 +181,7 @@ function store({ policy, record, now }: GuestApplications, application: Applicat
   return {
     ok: true,
     record: { ...record, absences, stalls, applications: [...others, application], down, chosenMs: now.wallMs },
-    clause: `${verb} ${formatApplication(withName(record, application))} in`,
+    clause: `${verb} ${formatTitle(record, application)} in`,
   }
 }
 

@@ -16,9 +16,9 @@ import {
 import { addMs, elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../time.ts'
 import { followLostAddress } from './addresses.ts'
 import { findAbsence, findAllowanceMs, mayBeOff } from './allowances.ts'
-import { withName } from './names.ts'
+import { listApplications } from './listing.ts'
 import { MAX_GAP_MS } from './periods.ts'
-import { COMMON_APPLICATIONS, DNS_ID, isSamePort } from './ports.ts'
+import { COMMON_APPLICATIONS, isSamePort } from './ports.ts'
 import { findLoopStart, followInstability, LOOP_WINDOW_MS, STABLE_AFTER_MS } from './restart-loops.ts'
 
 // This file decides from the replies to probes which applications are watched, and which are down.
@@ -32,40 +32,13 @@ const BACK_AFTER_MS = MINUTE_MS
 export const LEARNING_MS = HOUR_MS
 /** Failures that begin within this time are one outage. */
 const SAME_OUTAGE_MS = 3 * MINUTE_MS
-const SAME_DNS_OUTAGE_MS = HOUR_MS
+const SAME_DNS_OUTAGE_MS = 15 * MINUTE_MS
 /** Proxmox reports an uptime with a varying delay, so the time of a boot is known only this precisely. */
 const SAME_BOOT_MS = MINUTE_MS
 /** While a storage blocks pvestatd, Proxmox repeats the last uptime for up to this long (pmxcfs, status.c). */
 const STALE_UPTIME_MS = STATUS_EXPIRY_S * 1000
 /** A report needs a reading of the guest's address that is at most this old. */
 export const FRESH_ADDRESS_MS = MINUTE_MS
-
-/** Lists the configured and the stored applications, including those that the owner has stopped watching. */
-export function listApplications(guest: Pick<GuestApplications, 'policy' | 'record'>): Application[] {
-  const applications = listAsChosen(guest)
-  const others = applications.filter(({ isDns, isIgnored }) => !isDns && !isIgnored)
-  if (others.length === 0 || others.some(({ origin }) => origin === 'found')) return applications
-  // Until its owner chooses, a DNS rings if all other applications of its guest do.
-  return applications.map((each) =>
-    each.isDns && each.origin === 'found' && !each.isRingDeclined ? { ...each, origin: 'confirmed' } : each,
-  )
-}
-
-/** Lists the same applications with the origins that they have of their own. */
-export function listAsChosen({ policy, record }: Pick<GuestApplications, 'policy' | 'record'>): Application[] {
-  const isReplaced = (application: Application) =>
-    policy.checks.some(
-      (check) => check.id === application.id || (application.origin === 'found' && isSamePort(check, application)),
-    )
-  const stored = record.applications.filter(
-    (each) => !isReplaced(each) && (policy.discovers || each.origin !== 'found'),
-  )
-  const checks = policy.checks.map(
-    (check): Application =>
-      check.hasDefaultProtocol && record.protocols?.[check.id] === 'https' ? { ...check, protocol: 'https' } : check,
-  )
-  return [...checks, ...stored].map((application) => withName(record, application))
-}
 
 export function listWatched(guest: GuestApplications): Application[] {
   return listApplications(guest).filter(({ isIgnored }) => !isIgnored)
@@ -339,16 +312,18 @@ function followDown(guest: GuestApplications, id: string, outagesMs: ReadonlySet
   const since = findAbsence(guest, id)?.since ?? loopStart ?? observations.health[id]?.since ?? now
   const sinceMs = Math.round(now.wallMs - elapsedMs(since, now))
   const outageMs =
-    findDnsOutageMs(guest, sinceMs) ??
+    findNameServerOutageMs(guest, sinceMs) ??
     [...outagesMs].find((startMs) => Math.abs(startMs - sinceMs) <= SAME_OUTAGE_MS) ??
     sinceMs
   return { id, sinceMs, outageMs, isLooping }
 }
 
-/** The web page of a name server often outlives its DNS for a while, and is then no further failure. */
-function findDnsOutageMs(guest: GuestApplications, sinceMs: number): number | undefined {
-  const down = findDown(guest, DNS_ID)
-  return down !== undefined && Math.abs(sinceMs - down.sinceMs) <= SAME_DNS_OUTAGE_MS ? down.outageMs : undefined
+/** The DNS and the web page of a name server often fail some minutes apart. If nothing else is left, that is one outage. */
+function findNameServerOutageMs(guest: GuestApplications, sinceMs: number): number | undefined {
+  const watched = listWatched(guest)
+  const haveAllFailed = watched.every(({ id }) => measureOutcomeMs(guest, id, 'failed') !== undefined)
+  if (!haveAllFailed || !watched.some(({ isDns }) => isDns)) return undefined
+  return guest.record.down.find(({ outageMs }) => Math.abs(sinceMs - outageMs) <= SAME_DNS_OUTAGE_MS)?.outageMs
 }
 
 /** Returns when the latest of a guest's current failures began, whether or not it has lasted for six minutes. */

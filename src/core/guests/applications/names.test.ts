@@ -21,6 +21,9 @@ test.each([
 test.each([
   '',
   'Login',
+  'Login Page',
+  'Please sign in',
+  'Loading...',
   'Home',
   'Default Site',
   'Unauthorized',

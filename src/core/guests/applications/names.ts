@@ -1,5 +1,5 @@
 import type { Application, ApplicationRecord } from '../../state/features/applications.ts'
-import { COMMON_APPLICATIONS } from './ports.ts'
+import { belongsToStartPage, COMMON_APPLICATIONS } from './ports.ts'
 
 // This file names an application: after its owner's choice, or else its port, or else the title of its start page.
 
@@ -14,7 +14,7 @@ const DECORATIONS = /[\p{C}\p{Extended_Pictographic}\p{Variation_Selector}]/gu
 const PLAIN_NAME = /^[\p{L}\p{N}][\p{L}\p{M}\p{N} .,'’&+-]*$/u
 /** Only the titles of a success and of a 403 are read, so no other status has its text here. */
 const GENERIC_TITLES =
-  /^(?:home|dashboard|default site|error|redirecting|(?:\d{3} ?)?(?:ok|unauthorized|forbidden|not found)?)$/i
+  /^(?:home|dashboard|default site|error|redirecting|loading|page|please|your account|(?:\d{3} ?)?(?:ok|unauthorized|forbidden|not found)?)$/i
 
 /** Returns the part of a page's title that names its application, if there is one. */
 export function findNameInTitle(title: string): string | undefined {
@@ -38,7 +38,8 @@ function findUsualName({ host, port, isDns }: Application): string | undefined {
 
 /** Reports whether neither the owner nor the table of ports has the last word on an application's name. */
 export function isNamedByTitle(application: Application): boolean {
-  const { name, host, port } = application
+  const { name, host, port, path } = application
+  if (!belongsToStartPage(path)) return false
   if (port === SHARED_PORT && host === undefined) return name === undefined || name === findUsualName(application)
   return (name ?? host ?? findUsualName(application)) === undefined
 }

@@ -119,6 +119,11 @@ export function formatApplication({ id, name, host }: Application): string {
 /** A path for monitors shows nothing to a person, so the link leads to the start page instead. */
 const MONITORING_PATH = /\/(?:api|health\w*|ping|status|ready\w*|alive|metrics|identity)\b/i
 
+/** Any other path may lead through a proxy to another application than that of `/`. */
+export function belongsToStartPage(path: string): boolean {
+  return path.split('?')[0] === '/' || MONITORING_PATH.exec(path)?.index === 0
+}
+
 /** Returns the URL at which a browser opens an application. The query is left out, because it may hold a secret. */
 export function buildApplicationUrl(application: Application, address: string | undefined): string | undefined {
   const { protocol, origin, host = address, port, isDns } = application

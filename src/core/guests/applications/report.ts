@@ -6,12 +6,12 @@ import {
   findRelapse,
   isOnlyLooping,
   isProvenDown,
-  listApplications,
   listLearning,
   listWatched,
   mayBeStarting,
   measureFailingMs,
 } from './health.ts'
+import { listApplications } from './listing.ts'
 import { buildApplicationUrl, formatApplication } from './ports.ts'
 import { chooseProtocol, findShallowAnswer, isRedirectToDeadPort } from './protocols.ts'
 import { mayRestart, type WatchedGuest } from './restart-evidence.ts'

@@ -36,7 +36,7 @@ export function decideRestart(evidence: RestartEvidence, globalHold: Hold | unde
       return hold === undefined ? { action: 'announce' } : { action: 'hold', hold }
     }
     case 'announced':
-      if (!isBroken || !mayRestart) return { action: 'end' }
+      if (!isBroken || !mayRestart || isNameServerBack(evidence)) return { action: 'end' }
       return followAnnouncement(evidence, Math.abs(elapsedMs(restart.at, now)), findRestartHold(evidence) ?? globalHold)
     case 'sent': {
       if (isOver) return { action: 'end' }
@@ -73,12 +73,12 @@ function decideOrder(
 
 /**
  * Returns the applications that call for a restart: all of them if all are down, or else the essential ones that are. A DNS
- * that answers does not count, and neither does a redirect to an application that is down.
+ * counts only once it is down, and a redirect to an application that is down does not count.
  */
 export function listReasons({ applications }: Pick<RestartEvidence, 'applications'>): RestartEvidence['applications'] {
   const counted = applications.filter(({ isDown, isAnswering, isDns, redirectsTo }) => {
     const isMereRedirect = redirectsTo !== undefined && applications[redirectsTo]?.isDown
-    return isDown || !isAnswering || !(isDns || isMereRedirect)
+    return isDown || !(isDns || (isMereRedirect && isAnswering))
   })
   if (counted.every(({ isDown }) => isDown)) return counted
   return counted.filter(({ isDown, isEssential }) => isDown && isEssential)
@@ -90,6 +90,10 @@ export function isSparedAsNameServer({
   applications,
 }: Pick<RestartEvidence, 'isNameServer' | 'applications'>): boolean {
   return isNameServer === true && applications.some(({ isDns, isOverdue }) => isDns && !isOverdue)
+}
+
+function isNameServerBack({ isNameServer, applications }: RestartEvidence): boolean {
+  return isNameServer === true && applications.some(({ isDns, isDown }) => isDns && !isDown)
 }
 
 function followAnnouncement(

@@ -103,7 +103,7 @@ export function listCauses(site: ProblemContext, alerts: readonly ProblemAlert[]
     const [first, ...others] = group.filter(({ alert }) => findCause(site, alert, causes) === undefined)
     if (first === undefined) continue
     const members = [first, ...others].map(({ alert }) => alert)
-    const isExplaining = first.cause.kind !== 'group' || canCauseOtherAlerts(first.alert.labels)
+    const isExplaining = first.cause.kind !== 'group' || members.some(({ labels }) => canCauseOtherAlerts(labels))
     const allLabels = isExplaining ? members.map(({ labels }) => labels) : undefined
     causes.push(others.length === 0 ? first.cause : { ...combineAlertsIntoCause(first.cause, members), allLabels })
   }

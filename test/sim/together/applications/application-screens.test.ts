@@ -95,7 +95,8 @@ test.for([
   { name: 'x'.repeat(61) },
   { port: 9100 },
   { port: 65_536 },
-  { protocol: 'tcp' },
+  { protocol: 'udp' },
+  { protocol: 'tcp', path: '/health' },
   { host: 'other.example' },
 ])('an application with %j cannot be added', async (fields) => {
   expect((await choose({ do: 'add', port: 7000, ...fields })).status).toBe(400)

@@ -3,7 +3,7 @@ import { buildApplicationList } from '../../../../src/http/page/application-rows
 import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
 import { buildPreview } from '../../../../src/http/page/preview.ts'
 import { listApplicationViews } from '../../../../src/http/views/applications.ts'
-import { ADDRESS, ask, open } from './night.ts'
+import { ADDRESS, ask, CHECKED, open } from './night.ts'
 import { DNS, openPihole, WEB } from './pihole.ts'
 
 const DNS_ID = '53/udp'
@@ -89,15 +89,85 @@ test.each([
 })
 
 test.each([
-  [20, 1],
-  [70, 2],
-])('if the web page dies %i minutes after its DNS, there are %i rings', async (minutes, rings) => {
-  const { wait, act, phone } = await openPihole()
+  [DNS, WEB, 10, 1],
+  [WEB, DNS, 2, 1],
+  [WEB, DNS, 10, 1],
+  [DNS, WEB, 30, 2],
+])(
+  'if port %i dies, and port %i after %i minutes, there are %i rings and problems',
+  async (first, second, gap, count) => {
+    const night = await openPihole()
+    night.act('application-die', { port: first })
+    await night.wait(gap)
+    night.act('application-die', { port: second })
+    await night.wait(10)
+    expect([night.phone.rings.length, (await listProblems(night)).length]).toEqual([count, count])
+  },
+)
+
+test('an application that dies soon after the DNS of its guest rings too, if others still answer', async () => {
+  const guests = [{ vmid: 103, checks: [{ port: 8096 }, { port: 2283 }] }]
+  const applications = [...PIHOLE.applications, { port: 2283 }]
+  const { wait, act, levels } = await open({ discover: true, guests }, { guest: { applications } })
   act('application-die', { port: DNS })
-  await wait(minutes)
-  act('application-die', { port: WEB })
   await wait(10)
-  expect(phone.rings).toHaveLength(rings)
+  act('application-die', { port: 2283 })
+  await wait(10)
+  expect(levels()).toEqual(['CRITICAL', 'CRITICAL'])
+})
+
+test('a DNS only warns if just one of the other applications rings', async () => {
+  const applications = [...PIHOLE.applications, { port: 2283 }]
+  const { wait, act, levels } = await open({ discover: true, guests: [CHECKED] }, { guest: { applications } })
+  act('application-die', { port: DNS })
+  await wait(10)
+  expect(levels()).toEqual(['WARNING'])
+})
+
+test('a DNS that only warns shares its problem with the watchdog’s own alert too', async () => {
+  const night = await openPihole()
+  night.choose({ do: 'unconfirm', id: DNS_ID })
+  night.act('application-die', { port: DNS })
+  await night.wait(10)
+  expect([night.phone.rings, (await listProblems(night)).length]).toEqual([[], 1])
+})
+
+test.each([
+  [false, []],
+  [true, ['CRITICAL']],
+])('a DNS may be off for as long as its web page, unless six minutes were chosen (%s)', async (isChosen, expected) => {
+  const guests = [{ vmid: 103, checks: [{ port: 8096, downAfter: '1h' }] }]
+  const { wait, act, choose, levels } = await open({ discover: true, guests }, { guest: PIHOLE })
+  if (isChosen) choose({ do: 'set-down-after', id: DNS_ID })
+  act('application-die')
+  await wait(20)
+  expect(levels()).toEqual(expected)
+})
+
+test.each([
+  [[], 8096, DNS, 8],
+  [[], DNS, 8096, 2],
+  [['provides-name-server'], 8096, DNS, 2],
+])(
+  'a guest with the tags %j that loses port %i, and then %i after %i minutes, is cured in silence',
+  async (tags, first, second, gap) => {
+    const guests = [{ ...CHECKED, restart: true }]
+    const { wait, act, requests, levels } = await open({ discover: true, guests }, { guest: { ...PIHOLE, tags } })
+    act('application-die', { port: first })
+    await wait(gap)
+    act('application-die', { port: second })
+    await wait(25)
+    expect([requests(), levels().includes('CRITICAL')]).toEqual([['reboot'], false])
+  },
+)
+
+test('if only its DNS returns after a restart was announced, a name server’s web page rings at once', async () => {
+  const { wait, act, phone, countReboots } = await openPihole({ restarts: true })
+  act('application-die')
+  await wait(7.5)
+  act('application-revive', { port: DNS })
+  await wait(3.5)
+  expect([phone.rings.length, countReboots()]).toEqual([1, 0])
 })
 
 test('a DNS that may be off for an hour still shares its problem with the watchdog’s own alert', async () => {

@@ -1,8 +1,9 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { createMetrics } from '../../../../src/http/metrics/metrics.ts'
 import { buildApplicationList } from '../../../../src/http/page/application-rows.ts'
 import { buildPreview } from '../../../../src/http/page/preview.ts'
 import { listApplicationViews } from '../../../../src/http/views/applications.ts'
+import { startPages } from '../../../../src/io/http-client/start-page.ts'
 import { ADDRESS, ask, open } from './night.ts'
 
 const DNS = 53
@@ -63,6 +64,37 @@ test('an application that gets its name while its alert is open keeps its labels
   metrics.close()
 })
 
+test('a path that may lead to another application does not get the name of the start page', async () => {
+  const checks = ['/api/healthz', '/grafana/api/health'].map((path) => ({ port: 3000, path }))
+  const night = await open({ guests: [{ vmid: 103, checks }] }, { guest: { applications: [GITEA] } })
+  expect(listTitles(night)).toEqual(['Gitea (port 3000/api/healthz)', 'port 3000/grafana/api/health'])
+})
+
+test('an application that is watched again is named anew', async () => {
+  const night = await open({ discover: true }, { guest: { applications: [GITEA] } })
+  night.choose({ do: 'stop-watching', id: '3000' })
+  night.guest.applications = [{ port: 3000, title: 'Grafana' }]
+  night.choose({ do: 'confirm', id: '3000' })
+  await night.wait(2)
+  expect(listTitles(night)).toEqual(['Grafana (port 3000)'])
+})
+
+test('a start page that cannot be read is not asked for in every round', async () => {
+  const read = vi.fn(async () => undefined)
+  const prepare = (site) => site.sockets.replace(startPages, 'readTitle', read)
+  const { wait } = await open({ guests: [{ vmid: 103, checks: [{ port: 8096 }] }] }, { prepare })
+  await wait(10)
+  expect(read).toHaveBeenCalledOnce()
+})
+
+test('the dialog says that an added check replaces the present one of its port', async () => {
+  const night = await open({ discover: true }, { guest: { applications: [GITEA] } })
+  const choice = { do: 'add', protocol: 'tcp', port: 3000 }
+  const action = { order: 'choose-application', cluster: 'main', guest: night.guest.id, choice }
+  const { against } = (await ask(night, (daemon) => buildPreview(daemon, action))).value
+  expect(against).toEqual([expect.stringContaining('replaces the present check of Gitea')])
+})
+
 test('a Plex is asked for /identity, and its link leads to its start page', async () => {
   const night = await open({ discover: true }, { guest: { applications: [{ port: 32400 }] } })
   expect(night.probedAt(ADDRESS).filter((target) => target.includes('32400'))).toEqual([
@@ -75,12 +107,13 @@ test('a Plex is asked for /identity, and its link leads to its start page', asyn
 })
 
 test.each([
-  [301, ['reboot']],
-  [308, ['reboot']],
-  [302, []],
-])('if port 80 answers with %i while port 443 is down, the guest gets %j', async (status, expected) => {
+  [80, 301, ['reboot']],
+  [80, 308, ['reboot']],
+  [80, 302, []],
+  [8080, 301, []],
+])('if port %i answers with %i while port 443 is down, the guest gets %j', async (port, status, expected) => {
   const applications = [
-    { port: 80, status },
+    { port, status },
     { port: 443, protocol: 'https' },
   ]
   const night = await open({ discover: true, guests: [{ vmid: 103, restart: true }] }, { guest: { applications } })
@@ -88,7 +121,7 @@ test.each([
   night.act('application-die', { port: 443, how: 502 })
   await night.wait(20)
   expect(night.requests()).toEqual(expected)
-  expect(night.guestPosts().join().includes('Another application')).toBe(status === 302)
+  expect(night.guestPosts().join().includes('Another application')).toBe(expected.length === 0)
 })
 
 test.each([

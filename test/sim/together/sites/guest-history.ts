@@ -13,8 +13,8 @@ export type Phase = Period & { readonly condition: Condition; readonly by: 'faul
 /** A start or reboot by the owner that took place, or a repair that the watchdog requested by itself or for a press. */
 export type Start = { readonly atMs: number; readonly by: 'owner' | 'watchdog' | 'press' }
 
-/** The death of an application while another one of its guest is dead already. */
-export type FurtherDeath = { readonly atMs: number; readonly isAfterDns: boolean }
+/** The death of an application while another one of its guest is dead. `endsNameServer` says that one is a DNS, and none is left. */
+export type FurtherDeath = { readonly atMs: number; readonly endsNameServer: boolean }
 
 export type GuestHistory = {
   readonly name: string

@@ -153,8 +153,9 @@ export class GuestLog {
   #followApplications(guest: Guest, entry: Entry): void {
     const dead = guest.applications.filter((each) => findOwnFailure(guest, each) !== undefined)
     if (entry.dead.length > 0 && dead.length > entry.dead.length) {
-      const isAfterDns = entry.dead.some(({ protocol }) => protocol === 'dns')
-      entry.furtherDeaths.push({ atMs: this.#site.time.nowMs, isAfterDns })
+      const endsNameServer =
+        dead.length === guest.applications.length && dead.some(({ protocol }) => protocol === 'dns')
+      entry.furtherDeaths.push({ atMs: this.#site.time.nowMs, endsNameServer })
     }
     entry.dead = dead
   }

@@ -24,7 +24,7 @@ const RECENT_CONSOLE_MS = 60 * MINUTE_MS
 const REPAIR_MS = { usual: 15 * MINUTE_MS, 'after a restart': 10 * MINUTE_MS }
 /** From then on, promise 1 asks for a ring even if a repair is about to succeed. */
 const RING_DUE_MS = APPLICATION_DEADLINE_MS - LAG_MS
-const WITH_DNS_MS = 60 * MINUTE_MS
+const WITH_DNS_MS = 14 * MINUTE_MS
 const REMINDER_MS = 4 * 60 * MINUTE_MS
 
 type Scene = { readonly record: GuestRecord; readonly guest: GuestHistory; readonly ring: Note }
@@ -127,9 +127,9 @@ function hasRungEnough({ record, guest, ring }: Scene): boolean {
   const rings = record.notes
     .filter(({ channel, loudness, title }) => channel === ring.channel && loudness === 'ring' && names(title, guest))
     .filter(({ atMs }) => atMs >= outage.fromMs && atMs <= ring.atMs)
-  // The web page of a dead name server is no news for an hour.
+  // The DNS and the web page of a name server that die within a quarter of an hour are one failure.
   const deaths = (guest.furtherDeaths ?? [])
-    .filter(({ atMs, isAfterDns }) => !isAfterDns || atMs - outage.fromMs > WITH_DNS_MS)
+    .filter(({ atMs, endsNameServer }) => !endsNameServer || atMs - outage.fromMs > WITH_DNS_MS)
     .map(({ atMs }) => ({ fromMs: atMs }))
   const furtherFailures = [...listFailures(guest), ...deaths].filter(({ fromMs }) => fromMs > outage.fromMs)
   const lacksGround = rings.map(({ atMs, title }, index) => {
