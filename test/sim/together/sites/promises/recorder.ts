@@ -84,7 +84,10 @@ export class GuestRecorder {
   getRecord(): GuestRecord {
     const { cluster, time } = this.#site
     const endMs = this.#endMs ?? time.nowMs
-    const arrivals = this.#audience.arrivals.filter(({ how, atMs }) => how !== 'withdrawal' && atMs <= endMs)
+    // A message that is withdrawn because its failure has ended counts as edited.
+    const arrivals = this.#audience.arrivals.filter(
+      ({ how, atMs, message }) => (how !== 'withdrawal' || message.status === 'resolved') && atMs <= endMs,
+    )
     return {
       endMs,
       guests: cluster.guests
@@ -127,13 +130,13 @@ const isUpOrRebooted = (absence: Absence | undefined) =>
 
 function toNote(arrival: Arrival): Note {
   const { channel, post, atMs, how, message, text } = arrival
-  const loudness = isRing(arrival) ? 'ring' : how === 'edit' || message.isSilent ? 'silent' : 'sound'
+  const loudness = isRing(arrival) ? 'ring' : how !== 'post' || message.isSilent ? 'silent' : 'sound'
   const details = withoutTimesAndLinks(text).split('\n').slice(1).join('\n')
   return {
     channel,
     post,
     atMs,
-    isEdit: how === 'edit',
+    isEdit: how !== 'post',
     loudness,
     isEnding: message.status === 'resolved',
     title: message.title,

@@ -62,9 +62,11 @@ function listHeldRings(reader: Reader): Breach[] {
 /** Only failures count that the watchdog has repaired or reported, because it cannot see every short one. */
 function listQuietThirdFailures(reader: Reader): Breach[] {
   const { guest, notes } = reader
+  const failures = listFailures(guest)
   const outages = listOutages(guest).filter(
     (outage) =>
-      outage.phases[0]?.by === 'fault' && (wasRepairedInTime(guest, outage) || listPosts(reader, outage).length > 0),
+      failures.some(({ fromMs }) => fromMs === outage.fromMs) &&
+      (wasRepairedInTime(guest, outage) || listPosts(reader, outage).length > 0),
   )
   const third = outages[2]
   if (third === undefined || !third.isOver) return []
