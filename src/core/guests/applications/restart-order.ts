@@ -9,7 +9,7 @@ import { formatGuestName, formatShortList } from '../../format.ts'
 import type { Application, RestartEvidence } from '../../state/features/applications.ts'
 import { getEffectiveMode } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
-import type { Instant } from '../../time.ts'
+import { elapsedMs, type Instant, MINUTE_MS } from '../../time.ts'
 import type { Interruption, OrderWarning } from '../order-warnings.ts'
 import { findClusterResetBlocker } from '../recover.ts'
 import { findExcuse, type Surroundings } from './excuses.ts'
@@ -29,6 +29,7 @@ import {
 // An operator may order a restart. This file says what refuses that order, and what only earns a warning.
 
 const NAME_SERVER: Interruption = { id: 'name-server', title: 'the name server' }
+const SHORT_FAILURE_MS = 2 * MINUTE_MS
 
 export function findOrderHold(state: State, target: HoldTarget, now: Instant): Hold | undefined {
   return listActiveHolds(state, 'guest-order', target, now)[0]
@@ -115,20 +116,31 @@ function warnOfHost({ guest }: WatchedGuest, { toHoldTarget }: Surroundings): Or
 
 function warnOfAnswering(watched: WatchedGuest): OrderWarning | undefined {
   const answering = listWatched(watched)
-    .filter(({ id }) => watched.observations.health[id]?.reply.outcome === 'answered')
+    .filter(({ id }) => watched.observations.health[id]?.reply.outcome === 'answered' || hasOnlyJustFailed(watched, id))
     .filter((application) => !isRedirectToDeadPort(watched, application))
   if (answering.length === 0) return undefined
   return {
     code: 'answering',
     sentence: `The restart will interrupt what still answers: ${formatShortList(answering.map(formatApplication))}.`,
     // An application in a restart loop answers now and then, and is what the restart is for.
-    subjects: answering.filter(({ id }) => !isOnlyLooping(watched, id)).map(toInterruption),
+    subjects: answering
+      .filter(({ id }) => !isOnlyLooping(watched, id))
+      .map((application) => toInterruption(watched, application)),
   }
 }
 
-function toInterruption(application: Application): Interruption {
+/** The ring for another application has to name this one too, or its press is refused once this one answers again. */
+function hasOnlyJustFailed(watched: WatchedGuest, id: string): boolean {
+  const { failedAt } = watched.observations.health[id] ?? {}
+  if (failedAt === undefined || watched.record.down.length === 0) return false
+  return findDown(watched, id) === undefined && elapsedMs(failedAt, watched.now) < SHORT_FAILURE_MS
+}
+
+function toInterruption(watched: WatchedGuest, application: Application): Interruption {
   const id = application.id === DNS_ID ? NAME_SERVER.id : `application/${application.id}`
-  return { id, title: application.name ?? formatApplication(application) }
+  const { name } = application
+  const isNameUnique = listWatched(watched).filter((each) => each.name === name).length === 1
+  return { id, title: name !== undefined && isNameUnique ? name : formatApplication(application) }
 }
 
 function warnOfDryRun({ state }: Surroundings): OrderWarning | undefined {

@@ -5,6 +5,7 @@ import { deepTest } from '../../../support/sampling.ts'
 import { CHECKED, OTHER_CHECKED, open } from '../applications/night.ts'
 import { DNS, openPihole, WEB } from '../applications/pihole.ts'
 import { countWords, MAX_RING_WORDS } from '../sites/arrivals.ts'
+import { SUBJECT } from '../sites/traits.ts'
 import { Phone } from './phone.ts'
 
 const RESTART = 'Restart guest'
@@ -14,10 +15,18 @@ const CHANNELS = [
 ]
 
 /** Lets `strike` break something in minecraft (103), which has an application on each port, and waits for the rings. */
-async function ring(strike, { ports = [8096], guest = {}, others = [], sections = {}, alerts = {} } = {}) {
+async function ring(strike, settings = {}) {
+  const {
+    ports = [8096],
+    toName = (port) => `App ${port}`,
+    guest = {},
+    others = [],
+    sections = {},
+    alerts = {},
+  } = settings
   const phones = {}
   const prepare = (site) => Object.assign(phones, { phone: new Phone(site, 'telegram'), ntfy: new Phone(site, 'ntfy') })
-  const checks = ports.map((port) => ({ port, name: `App ${port}` }))
+  const checks = ports.map((port) => ({ port, name: toName(port) }))
   const options = {
     ...{ prepare, alerts },
     guest: { applications: ports.map((port) => ({ port })), ...guest },
@@ -58,6 +67,25 @@ test('a press is refused if an application answers that its ring has not named',
   act('application-revive', { port: 81 })
   await press(RESTART)
   expect([requests(), ntfy.answers]).toEqual([[], [expect.stringContaining('would also interrupt App 81,')]])
+})
+
+test('a ring names an application that has only missed its last probes, so the press is not refused for it', async () => {
+  const strike = async (night) => {
+    die(night)
+    await night.wait(5.5)
+    night.act('application-die', { port: 81 })
+  }
+  const { rung, act, wait, press, requests } = await ring(strike, { ports: [8096, 81] })
+  expect(rung.text).toContain('The restart also interrupts App 81.')
+  act('application-revive', { port: 81 })
+  await wait(1)
+  await press(RESTART)
+  expect(requests()).toEqual(['reboot'])
+})
+
+test('a ring tells applications of the same name apart by their ports', async () => {
+  const { rung } = await ring(die, { ports: [8096, 81, 82], toName: (port) => (port === 82 ? 'Sonarr' : 'Jellyfin') })
+  expect(rung.text).toContain('The restart also interrupts Jellyfin (port 81) and Sonarr.')
 })
 
 deepTest('a press goes ahead if less answers than its ring has named', async () => {
@@ -103,6 +131,16 @@ test.each([
     expect([countReboots(), phone.rings.length, phone.posts.at(-1).status]).toEqual([1, 1, 'resolved'])
   },
 )
+
+test('the ring for a name server that is also the router has no remedy', async () => {
+  const prepare = ({ cluster }) => cluster.guests.find(({ name }) => name === SUBJECT).addresses.push('192.0.2.1')
+  const { act, wait, phone } = await openPihole({ prepare })
+  act('application-die', { port: WEB })
+  await wait(10)
+  expect(phone.rings).toMatchObject([
+    { labels: ['Acknowledge'], text: expect.stringContaining('because other things depend on the guest') },
+  ])
+})
 
 test('a press is refused if the DNS that was dead at its ring answers again', async () => {
   const { act, wait, phone, countReboots } = await openPihole()
@@ -177,6 +215,27 @@ test.each([
   expect(message.alerts[0].description).toMatch(/“Restart guest” under this message.* also interrupts App 81\.$/)
   await press(RESTART, night[channel])
   expect(requests()).toEqual(['reboot'])
+})
+
+test('once a second guest has joined the problem, the next post says which guest its remedy is for', async () => {
+  const strike = async (night) => {
+    die(night)
+    await night.wait(2)
+    night.act('application-die', { guest: 'postgres' })
+  }
+  const { phone, wait } = await ring(strike, { others: [OTHER_CHECKED] })
+  await wait(5)
+  expect(phone.posts.at(-1).text).toMatch(/web UI.*“Restart guest” under this message restarts minecraft \(103\)\./s)
+})
+
+test('a message whose remedy has been used gains no other one when it is edited', async () => {
+  const { act, wait, phone, press } = await ring(({ act }) => act('guest-hang'))
+  await press('Reset VM', phone)
+  await wait(0.1)
+  act('guest-oom')
+  await wait(3)
+  const { buttons } = phone.requests.findLast(({ message }) => message.title === 'VM minecraft (103) is hung')
+  expect(buttons.map(({ label }) => label)).toEqual(['Acknowledge'])
 })
 
 test('the warning about an application that does not ring gains no remedy', async () => {
