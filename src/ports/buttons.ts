@@ -27,6 +27,9 @@ export type PressReadResult = Result<
   Failure<{ retryAfterMs?: number; isFinal?: boolean }>
 >
 
+/** `isUnknown` is set if the check itself has failed, so that the channel may be private or not. */
+export type PrivacyResult = Result<unknown, Failure<{ isUnknown?: boolean }>>
+
 /**
  * The way back from a phone. Its calls may overlap with `Notifier.send`, and never delay that. No method throws, and no
  * sentence contains a key or another secret.
@@ -37,5 +40,5 @@ export interface PressReader {
   /** Waits for new presses, for about a minute at most. A new reader may return those that an earlier one has seen. */
   read(signal: AbortSignal): Promise<PressReadResult>
   /** Fails if a stranger could press, or if that is not known. It must succeed before a press may change a guest. */
-  checkPrivacy(signal: AbortSignal): Promise<Result>
+  checkPrivacy(signal: AbortSignal): Promise<PrivacyResult>
 }

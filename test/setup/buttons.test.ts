@@ -8,7 +8,7 @@ import { toAndroidLink } from '../../src/cli/setup/channels/subscribe.ts'
 import { Dialogue } from '../../src/cli/setup/dialogue.ts'
 import { findConfigurationRisks } from '../../src/config/risks/risks.ts'
 import { generateTopic, isGeneratedTopic } from '../../src/drivers/channels/ntfy/driver.ts'
-import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
+import { type ChannelMode, ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
 import { NtfyEmulator } from '../../src/lab/servers/channels/ntfy.ts'
 import { TelegramEmulator } from '../support/emulators/channels/telegram.ts'
 import { ENTER, type Exchange, SetupSite } from './site.ts'
@@ -134,6 +134,110 @@ test('setup gives no buttons to a second channel of one bot, and does not read t
   expect(site.written().channels[1].buttons).toBeUndefined()
   expect(server.requests).toEqual([])
 })
+
+test('if two channels of one bot have buttons, setup says that both are still on, and how to end that', async () => {
+  const site = await SetupSite.open()
+  const telegram = new TelegramEmulator()
+  const bot = { type: 'telegram', apiUrl: (await serve(telegram)).url, token: { file: site.secret(telegram.token) } }
+  writeChannels(site, [
+    { name: 'owner', ...bot, chats: 42, buttons: 'repair' },
+    { name: 'partner', ...bot, chats: 43, buttons: 'acknowledge' },
+  ])
+  const answer = (...script: Exchange[]) =>
+    site.setup('notifications', {}, [...ADD_NOTHING, ['test ring', ENTER], ...script])
+  const listModes = () => site.written().channels.map(({ buttons }) => buttons)
+
+  const kept = await answer(['should owner', 'acknowledge'], ['should partner', ENTER], SAVE[0])
+  expect(kept.output).toMatch(/should partner have\?\n.*still on for owner and partner.*"None".*chats in one channel/)
+  expect(kept.output).not.toContain('not set up')
+  expect(listModes()).toEqual(['repair', 'acknowledge'])
+
+  const solved = await answer(['should owner', 'none'], ['should partner', ENTER], ...SAVE)
+  expect(solved.output).toMatch(/on for owner and partner.*"None".*\n\? Which buttons should owner/)
+  expect(solved.output.split('should owner')[1]).not.toContain('same bot')
+  expect(listModes()).toEqual([undefined, 'acknowledge'])
+})
+
+/** Connects the cluster with a token that lacks VM.PowerMgmt, and then adds `buttons: repair` to the file. */
+async function openSiteWithoutPrivilege() {
+  const site = await SetupSite.open()
+  await site.setup('proxmox', site.asRoot())
+  const topics = { topic: generateTopic(), answerTopic: generateTopic() }
+  const channel = { name: 'phone', type: 'ntfy', server: 'http://127.0.0.1', ...topics, buttons: 'repair' }
+  writeFileSync(site.file, `${site.text()}channels: ${JSON.stringify([channel])}\n`)
+  return site
+}
+
+const HOW_TO_GRANT = /still needs VM.PowerMgmt on \/vms.*buttons: repair.*proxmox role --user watchdog@pve/s
+
+test.each([
+  ['without a terminal', undefined],
+  ['on a terminal', []],
+])('`setup --yes` %s warns and goes on if only the buttons lack a privilege', async (_, script) => {
+  const site = await openSiteWithoutPrivilege()
+  const { exit, output } = await site.setup('proxmox', { yes: true, mayBeOff: 'pve2' }, script)
+  expect(exit).toBe('ok')
+  expect(output).toMatch(HOW_TO_GRANT)
+  expect(site.written().hosts[1].mayBeOff).toBe(true)
+})
+
+test('`setup --yes` grants the privilege of the buttons if it can log in, and goes on if it cannot', async () => {
+  const site = await openSiteWithoutPrivilege()
+  const refused = await site.setup('proxmox', { yes: true, passwordFile: site.secret('outdated') })
+  expect(refused).toMatchObject({ exit: 'ok', output: expect.stringMatching(HOW_TO_GRANT) })
+  expect(refused.output).toContain('rejected the login')
+  const granted = await site.setup('proxmox', { yes: true, passwordFile: site.asRoot().passwordFile })
+  expect(granted).toMatchObject({ exit: 'ok', output: expect.stringContaining('Granted VM.PowerMgmt') })
+})
+
+test('`setup --yes` does not override the roles that an owner chose for the sake of the buttons', async () => {
+  const site = await openSiteWithoutPrivilege()
+  for (const entry of site.access.acl.filter(({ roleid }) => roleid.startsWith('ProxmoxWatchdog'))) {
+    site.access.roles.set(`Own${entry.roleid}`, site.access.roles.get(entry.roleid))
+    Object.assign(entry, { roleid: `Own${entry.roleid}`, path: '/', propagate: 1 })
+  }
+  const acl = structuredClone(site.access.acl)
+  const { exit, output } = await site.setup('proxmox', site.asRoot())
+  expect({ exit, acl: site.access.acl }).toEqual({ exit: 'ok', acl })
+  expect(output).toContain('would override')
+  expect(output).toMatch(HOW_TO_GRANT)
+})
+
+test.each([{ restartGuests: true }, { revokePrivileges: true }])(
+  '`setup --yes` with %o still needs a password, although the buttons do not',
+  async (options) => {
+    const site = await openSiteWithoutPrivilege()
+    expect((await site.setup('proxmox', { yes: true, ...options })).exit).toBe('usage')
+  },
+)
+
+async function openProtectedSite(mode: ChannelMode | 'stopped', buttons?: string) {
+  const site = await SetupSite.open()
+  const server = await serve(new NtfyEmulator({ authorization: 'Bearer tk_1' }))
+  const login = { server: server.url, token: { file: site.secret('tk_1') }, timeout: '500ms' }
+  writeChannels(site, [{ name: 'phone', type: 'ntfy', ...login, topic: 'mine', answerTopic: 'answers', buttons }])
+  if (mode === 'stopped') await server.stop()
+  else server.mode = mode
+  return site
+}
+
+test.each([
+  ['error', 'repair', /500/],
+  ['hang', 'repair', /no complete response/],
+  ['stopped', 'repair', /refused/i],
+  ['garbage', 'repair', /not from ntfy/],
+  ['error', undefined, /500/],
+] as const)(
+  'with the ntfy fault %s and buttons: %s, setup says that it could not check the topics, and keeps them',
+  async (mode, buttons, reason) => {
+    const site = await openProtectedSite(mode, buttons)
+    const before = site.files()
+    const { output } = await site.setup('notifications', {}, [...ADD_NOTHING, ['Which buttons', 'repair'], SAVE[0]])
+    expect(/could not check whether the topic is protected.*/.exec(output)?.[0]).toMatch(reason)
+    expect(output).not.toMatch(/would fail|anyone who guesses|ntfy access|watchdog-[0-9a-f]{32}/)
+    expect(site.files()).toEqual(before)
+  },
+)
 
 test('with buttons that repair, setup grants VM.PowerMgmt, and `proxmox check` demands it', async () => {
   const { site, press, host } = await openSite()

@@ -96,11 +96,9 @@ function warnOfVmMonitor(session: SetupSession, causes: readonly ProxmoxFeature[
   session.dialogue.print('warning', `${ROOT_IN_VMS_WARNING} ${advice}`)
 }
 
-/** Reports whether the owner has declined the guest agents in this run, while the token can still use them. */
-async function hasDeclinedAgentAccess(
-  { options }: SetupSession,
-  { listMissingPrivileges }: Principal,
-): Promise<boolean> {
+/** Reports whether this run revokes privileges, or declines the guest agents while the token can still use them. */
+async function asksToRevoke({ options }: SetupSession, { listMissingPrivileges }: Principal): Promise<boolean> {
+  if (options.revokePrivileges === true) return true
   return options.agentPrivileges === false && (await listMissingPrivileges(['agent'])).length === 0
 }
 
@@ -136,9 +134,10 @@ async function reconcileClusterPrivileges(
     if (!result.ok) throw new SetupAbortedError('unavailable', result.sentence)
     return result.missing
   }
-  const { plan: fullPlan } = await session.attempt(() =>
-    grantMissingPrivileges(session, { ...node, cluster: settings.cluster, id, listMissingPrivileges }),
-  )
+  const principal = { ...node, cluster: settings.cluster, id, listMissingPrivileges }
+  const { plan: fullPlan } = (await isGrantOptional(session, principal))
+    ? await grantIfPossible(session, principal)
+    : await session.attempt(() => grantMissingPrivileges(session, principal))
   const isNarrowing = options.agentPrivileges === false
   const plan = fullPlan && isNarrowing ? limitRevocationsToGuests(fullPlan) : fullPlan
   const admin = session.adminSessions.get(settings.cluster)
@@ -163,6 +162,34 @@ async function reconcileClusterPrivileges(
 }
 
 /**
+ * Reports whether this is a script that needs an administrator only for `buttons: repair`. Releases up to 0.9.0 did not
+ * ask for that privilege, so such a script has to succeed without it.
+ */
+async function isGrantOptional(session: SetupSession, principal: Principal): Promise<boolean> {
+  const { cluster, features, listMissingPrivileges } = principal
+  if (session.dialogue.isAttended || !features.includes('repair-buttons')) return false
+  if (!session.adminSessions.has(cluster) && (await asksToRevoke(session, principal))) return false
+  const otherFeatures = features.filter((feature) => feature !== 'repair-buttons')
+  return (await listMissingPrivileges()).length > 0 && (await listMissingPrivileges(otherFeatures)).length === 0
+}
+
+/** Grants the privilege of the buttons if the options allow that. Otherwise, it warns and says how to grant it. */
+async function grantIfPossible(session: SetupSession, principal: Principal): Promise<{ plan?: AccessPlan }> {
+  const { dialogue, adminSessions } = session
+  const missing = await principal.listMissingPrivileges()
+  if (adminSessions.has(principal.cluster) || dialogue.has('passwordFile')) {
+    const result = await grantMissingPrivileges(session, principal).catch((error: unknown) => {
+      if (error instanceof SetupAbortedError && error.exit === 'usage') return setupFailure(error.message)
+      throw error
+    })
+    if (result.ok) return result
+    dialogue.print('warning', result.sentence)
+  }
+  postponeGrant(session, principal, `${principal.id} still needs ${formatList(missing)} for \`buttons: repair\`.`)
+  return {}
+}
+
+/**
  * Makes one attempt to grant the missing privileges. The result includes the access plan only if the roles were granted
  * through an administrator's session.
  */
@@ -170,13 +197,12 @@ async function grantMissingPrivileges(
   session: SetupSession,
   principal: Principal,
 ): Promise<SetupResult<{ plan?: AccessPlan }>> {
-  const { dialogue, options, adminSessions } = session
+  const { dialogue, adminSessions } = session
   const { cluster, id, features, major } = principal
   const missing = await principal.listMissingPrivileges()
   let admin = adminSessions.get(cluster)
   if (admin === undefined) {
-    const mayRevoke = options.revokePrivileges === true || (await hasDeclinedAgentAccess(session, principal))
-    if (missing.length === 0 && !mayRevoke) return { ok: true }
+    if (missing.length === 0 && !(await asksToRevoke(session, principal))) return { ok: true }
     const missingNotice = `${id} still needs ${formatList(missing)}.`
     const method = missing.length === 0 ? 'login' : await chooseGrantMethod(session, missingNotice)
     if (method === 'later') return postponeGrant(session, principal, missingNotice)

@@ -2,10 +2,11 @@ import { findButtonProblem, inspectButtons, resolveChannel } from '../../../app/
 import { URL_CHANNEL_TYPE } from '../../../config/schema/channels.ts'
 import type { Secret } from '../../../config/secret.ts'
 import type { ButtonMode } from '../../../core/alerts/policy.ts'
-import { stripFinalPeriod } from '../../../core/format.ts'
+import { formatList, stripFinalPeriod } from '../../../core/format.ts'
 import type { Result } from '../../../core/result.ts'
 import { type NtfySettings, ntfyDriver } from '../../../drivers/channels/ntfy/driver.ts'
 import { generateTopic, isGeneratedTopic, tryRevealTopic } from '../../../drivers/channels/ntfy/topics.ts'
+import type { PrivacyResult } from '../../../ports/buttons.ts'
 import { describeHomeServer } from '../../button-notes.ts'
 import type { SetupSession } from '../session.ts'
 import { helpSubscribe } from './subscribe.ts'
@@ -41,39 +42,65 @@ export async function offerButtons(session: SetupSession, name: string): Promise
     `A ring can have buttons that work away from home, and never switch power. ${WHO_CAN_PRESS[driver.type]}`,
   )
   const initialValue = channel.buttons ?? 'none'
-  const oldProblem = await findProblem(session, name)
-  if (oldProblem !== undefined)
-    dialogue.print('warning', `The buttons of ${name} would fail: ${stripFinalPeriod(oldProblem)}.`)
+  const conflict = describeSharedBot(session, name)
+  const before = await checkButtons(session, name)
+  if (conflict !== undefined) dialogue.print('warning', `Buttons are on for ${conflict}`)
+  else if (!before.ok) {
+    const verdict = before.isUnknown ? 'may or may not work' : 'would fail'
+    dialogue.print('warning', `The buttons of ${name} ${verdict}: ${stripFinalPeriod(before.sentence)}.`)
+  }
   const mode = await dialogue.select(`Which buttons should ${name} have?`, MODE_CHOICES, { initialValue })
-  if (mode === initialValue && oldProblem === undefined) return hintAtHomeServer(session, name)
+  if (mode === initialValue && (before.ok || before.isUnknown)) return hintAtHomeServer(session, name)
   if (mode === 'none') return draft.remove(['channels', index, 'buttons'])
+  if (conflict !== undefined)
+    return dialogue.print('warning', `${name} was not changed, so buttons are still on for ${conflict}`)
 
   const undo = session.checkpoint()
   draft.set(['channels', index, 'buttons'], mode)
-  if (driver === ntfyDriver) await chooseTopics(session, { name, index }, settings as NtfySettings, mode)
-  hintAtHomeServer(session, name)
-  const problem = await findProblem(session, name)
-  const tested: Result = problem === undefined ? await awaitTestPress(session, name) : { ok: false, sentence: problem }
+  const chosen: Result =
+    driver === ntfyDriver ? await chooseTopics(session, { name, index }, settings as NtfySettings, mode) : { ok: true }
+  const tested = chosen.ok ? await testButtons(session, name) : chosen
   if (tested.ok) return dialogue.print('good', 'Your press has arrived.')
   undo()
+  const outcome = initialValue === 'none' ? 'set up' : 'changed'
   dialogue.print(
     'warning',
-    `The buttons were not set up: ${stripFinalPeriod(tested.sentence)}. ${name} rings where it did before. To try again, run: ${session.command('setup notifications')}`,
+    `The buttons were not ${outcome}: ${stripFinalPeriod(tested.sentence)}. ${name} rings where it did before. To try again, run: ${session.command('setup notifications')}`,
   )
 }
 
-/** Says why a press on one of the channel's buttons would not be read, or would be refused. */
-async function findProblem(session: SetupSession, name: string): Promise<string | undefined> {
+async function testButtons(session: SetupSession, name: string): Promise<Result> {
+  hintAtHomeServer(session, name)
+  const checked = await checkButtons(session, name)
+  return checked.ok ? awaitTestPress(session, name) : checked
+}
+
+/** Lists the channels that have buttons on this channel's bot, including itself. */
+function listBotReaders(session: SetupSession, name: string): string[] {
+  const { bot } = inspectButtons(getChannel(session, name))
+  if (bot === undefined) return []
+  const { channels } = session.configuration().alerting
+  return channels.filter((channel) => inspectButtons(channel).bot === bot).map((channel) => channel.name)
+}
+
+/** If several channels have buttons on this channel's bot, names them and says what to do. */
+function describeSharedBot(session: SetupSession, name: string): string | undefined {
+  const names = listBotReaders(session, name)
+  if (names.length < 2) return undefined
+  return `${formatList(names)}, which use the same bot. A bot has one reader, so their buttons would stop working at the first ring. In \`${session.command('setup notifications')}\`, choose "None" for all but one of them. Or list all the chats in one channel, and remove the rest.`
+}
+
+/** Fails if a press on one of the channel's buttons would not be read or would be refused, or if that is not known. */
+async function checkButtons(session: SetupSession, name: string): Promise<PrivacyResult> {
   const channel = getChannel(session, name)
-  const { bot, remedyProblem } = inspectButtons(channel)
-  const others = session.configuration().alerting.channels.filter((other) => other.name !== name)
-  const rival = bot === undefined ? undefined : others.find((other) => inspectButtons(other).bot === bot)
-  if (rival !== undefined)
-    return `${rival.name} has buttons on the same bot, and a bot has one reader; give each channel its own bot, or list all the chats in one channel`
-  const problem = findButtonProblem(channel) ?? remedyProblem
-  if (problem !== undefined || channel.buttons !== 'repair') return problem
-  const privacy = await checkPrivacy(session, name)
-  return privacy.ok ? undefined : privacy.sentence
+  const rival = listBotReaders(session, name).find((other) => other !== name)
+  if (rival !== undefined) {
+    const sentence = `${rival} has buttons on the same bot, and a bot has one reader; give each channel its own bot, or list all the chats in one channel`
+    return { ok: false, sentence }
+  }
+  const problem = findButtonProblem(channel) ?? inspectButtons(channel).remedyProblem
+  if (problem !== undefined) return { ok: false, sentence: problem }
+  return channel.buttons === 'repair' ? checkPrivacy(session, name) : { ok: true }
 }
 
 function hintAtHomeServer(session: SetupSession, name: string): void {
@@ -83,31 +110,38 @@ function hintAtHomeServer(session: SetupSession, name: string): void {
 
 type Entry = { readonly name: string; readonly index: number }
 
-async function chooseTopics(session: SetupSession, entry: Entry, settings: NtfySettings, mode: ButtonMode) {
+/** Replaces the topics that the buttons cannot use. Fails if it is not known whether the owner's topic is protected. */
+async function chooseTopics(
+  session: SetupSession,
+  entry: Entry,
+  settings: NtfySettings,
+  mode: ButtonMode,
+): Promise<Result> {
   const { dialogue } = session
   const { server, token, username } = settings
-  if (!isGeneratedTopic(tryRevealTopic(settings.answerTopic) ?? '')) {
-    const topic = generateTopic()
-    setTopic(session, entry, 'answerTopic', topic)
-    if ((token ?? username) !== undefined) {
-      dialogue.print('plain', 'A button carries no login. If your server is closed, run this there before you press:')
-      dialogue.print(
-        'copy',
-        `ntfy access everyone ${topic} write-only\nntfy access ${username ?? 'USER'} ${topic} read-only`,
-      )
-    }
+  const answerTopic = isGeneratedTopic(tryRevealTopic(settings.answerTopic) ?? '') ? undefined : generateTopic()
+  if (answerTopic !== undefined) setTopic(session, entry, 'answerTopic', answerTopic)
+  const privacy: PrivacyResult = mode === 'repair' ? await checkPrivacy(session, entry.name) : { ok: true }
+  if (!privacy.ok && privacy.isUnknown) return privacy
+  if (answerTopic !== undefined && (token ?? username) !== undefined) {
+    dialogue.print('plain', 'A button carries no login. If your server is closed, run this there before you press:')
+    dialogue.print(
+      'copy',
+      `ntfy access everyone ${answerTopic} write-only\nntfy access ${username ?? 'USER'} ${answerTopic} read-only`,
+    )
   }
-  if (mode !== 'repair' || (await checkPrivacy(session, entry.name)).ok) return
+  if (privacy.ok) return privacy
   const topic = generateTopic()
   setTopic(session, entry, 'topic', topic)
   await helpSubscribe(dialogue, server, topic)
+  return { ok: true }
 }
 
-async function checkPrivacy(session: SetupSession, name: string): Promise<Result> {
+async function checkPrivacy(session: SetupSession, name: string): Promise<PrivacyResult> {
   const { notifier } = await openChannel(session, name)
   const result = await notifier.presses?.checkPrivacy(AbortSignal.timeout(SEND_TIMEOUT_MS))
   await notifier.close()
-  return result ?? { ok: false, sentence: 'the channel cannot receive presses' }
+  return result ?? { ok: false, sentence: 'the channel cannot receive presses', isUnknown: true }
 }
 
 function setTopic(session: SetupSession, { name, index }: Entry, key: 'topic' | 'answerTopic', topic: string): void {

@@ -105,13 +105,13 @@ it.each(['ratelimit', 'error', 'not-found', 'reset', 'garbage'] as const)(
     const result = await reader.read(neverAborted)
     expect(result).toMatchObject(mode === 'ratelimit' ? { retryAfterMs: 60_000 } : { ok: false })
     expect(JSON.stringify(result)).not.toContain(ANSWER_TOPIC)
-    expect(await reader.checkPrivacy(neverAborted)).toMatchObject({ ok: false })
+    expect(await reader.checkPrivacy(neverAborted)).toMatchObject({ ok: false, isUnknown: true })
   },
 )
 
 it('an unreadable topic proves no privacy', async () => {
   const { reader } = await open({}, { topic: new Secret({ env: 'NO_SUCH_NTFY_TOPIC' }) })
-  expect(await reader.checkPrivacy(neverAborted)).toMatchObject({ ok: false })
+  expect(await reader.checkPrivacy(neverAborted)).toMatchObject({ ok: false, isUnknown: true })
 })
 
 it.each([

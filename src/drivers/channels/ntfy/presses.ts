@@ -3,7 +3,13 @@ import { createFullBucket, msUntilNextToken, takeToken } from '../../../core/ale
 import { parseJsonObject } from '../../../core/json.ts'
 import type { Result } from '../../../core/result.ts'
 import type { HttpFailure, HttpResponse } from '../../../io/http-client/call.ts'
-import { BUTTON_KEY_PATTERN, type Press, type PressReader, type PressReadResult } from '../../../ports/buttons.ts'
+import {
+  BUTTON_KEY_PATTERN,
+  type Press,
+  type PressReader,
+  type PressReadResult,
+  type PrivacyResult,
+} from '../../../ports/buttons.ts'
 import { truncate } from '../format.ts'
 import type { NtfySettings } from './driver.ts'
 import { callServer, SILENT_PRIORITY, type TopicCredentials, toStatusFailure, withCredentials } from './requests.ts'
@@ -50,27 +56,40 @@ export class NtfyPressReader implements PressReader {
   }
 
   /** The answer topic counts too, because it shows the keys of refused presses, which are still live. */
-  async checkPrivacy(signal: AbortSignal): Promise<Result> {
+  async checkPrivacy(signal: AbortSignal): Promise<PrivacyResult> {
     const rings = await this.#checkTopic(this.#settings.topic, signal)
     if (!rings.ok) return rings
     const answers = await this.#checkTopic(this.#answerTopic, signal)
-    return answers.ok ? answers : { ok: false, sentence: `answerTopic: ${answers.sentence}` }
+    return answers.ok ? answers : { ...answers, sentence: `answerTopic: ${answers.sentence}` }
   }
 
-  #checkTopic(checked: Topic, signal: AbortSignal): Promise<Result> {
-    return withCredentials({ ...this.#settings, topic: checked }, async ({ topic, secrets }): Promise<Result> => {
-      if (isGeneratedTopic(topic)) return { ok: true }
-      // This request has no login, like that of a stranger.
-      const response = await callServer(this.#settings, `/${topic}/json?poll=1&since=none`, { signal })
-      if (response.ok && isAccessDenied(response)) return { ok: true }
-      if (response.ok && response.status === 200) {
-        const sentence =
-          'anyone who guesses the topic can read it and press its buttons; protect it on the server, or let "setup notifications" generate one'
-        return { ok: false, sentence }
-      }
-      const { sentence } = response.ok ? toStatusFailure(response, secrets) : response
-      return { ok: false, sentence: `could not check that the topic is protected: ${sentence}` }
-    })
+  async #checkTopic(checked: Topic, signal: AbortSignal): Promise<PrivacyResult> {
+    const access = await withCredentials({ ...this.#settings, topic: checked }, (credentials) =>
+      this.#readAsStranger(credentials, signal),
+    )
+    if (!access.ok) {
+      const sentence = `could not check whether the topic is protected: ${access.sentence}`
+      return { ok: false, sentence, isUnknown: true }
+    }
+    if (!access.isReadable) return { ok: true }
+    const sentence =
+      'anyone who guesses the topic can read it and press its buttons; protect it on the server, or let "setup notifications" generate one'
+    return { ok: false, sentence }
+  }
+
+  /** Finds out whether someone without a login could read the topic. Nobody can guess a generated one. */
+  async #readAsStranger(
+    { topic, secrets }: TopicCredentials,
+    signal: AbortSignal,
+  ): Promise<Result<{ isReadable: boolean }>> {
+    if (isGeneratedTopic(topic)) return { ok: true, isReadable: false }
+    const response = await callServer(this.#settings, `/${topic}/json?poll=1&since=none`, { signal })
+    if (!response.ok) return response
+    if (isAccessDenied(response)) return { ok: true, isReadable: false }
+    if (response.status !== 200) return toStatusFailure(response, secrets)
+    // A proxy may answer with a page of its own, which says nothing about the topic.
+    const isFromNtfy = response.text.split('\n').every((line) => line === '' || parseJsonObject(line) !== undefined)
+    return isFromNtfy ? { ok: true, isReadable: true } : { ok: false, sentence: 'the response is not from ntfy' }
   }
 
   /** Follows the stream until a new press arrives, the stream ends or the time is over. */
