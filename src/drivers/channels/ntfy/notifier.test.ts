@@ -254,6 +254,25 @@ describe('a ring', () => {
     const { manners, send } = await lab({}, { answerTopic: new Secret({ env: 'NO_SUCH_NTFY_TOPIC' }) })
     await send({ ...plainOrNot(), buttons })
     expect(manners.messages).toMatchObject([{ actions: [{ label: 'Runbook' }] }])
+    expect(manners.messages[0]?.message).toContain('buttons could not be sent')
+  })
+
+  it('the plain form of a ring keeps its buttons', async () => {
+    const { manners, send } = await lab({}, { answerTopic: 'answers' })
+    await send({ ...plainOrNot(sampleMessage(), true), buttons })
+    expect(manners.messages).toMatchObject([{ actions: buttons.map(({ label, key }) => ({ label, body: key })) }])
+    expect(manners.messages[0]?.message).not.toContain('buttons could not be sent')
+  })
+
+  it('a ring whose buttons the server rejects arrives without them, says so, and fits a lower size limit', async () => {
+    const { manners, send } = await lab({ maxMessageBytes: 1024 }, { answerTopic: 'answers' })
+    const { reply } = manners
+    manners.reply = (request) =>
+      request.text.includes('"actions"') ? { status: 400, body: '{}' } : reply.call(manners, request)
+    const message = sampleMessage({ alerts: [sampleAlert({ description: 'x'.repeat(9000) })] })
+    expect(await send({ message, isPlainText: false, buttons })).toMatchObject({ ok: false, retryAdvice: 'plain' })
+    expect(await send({ message, isPlainText: true, buttons })).toMatchObject({ ok: true })
+    expect(manners.messages).toMatchObject([{ message: expect.stringContaining('buttons could not be sent') }])
   })
 
   it('an error that quotes a button reveals neither its key nor the answer topic', async () => {

@@ -64,7 +64,7 @@ export class NtfyNotifier implements Notifier {
         return { ok: true }
       }
       const message = withEscapedTitle(request.message)
-      const limits = isPlainText ? PLAIN_LIMITS : LIMITS
+      const limits = chooseLimits(request)
       const sendOptions = { timeLimitMs: this.#settings.timeout, signal }
       const ids = [...readProgress(request.progress).ids]
       // If the answer topic cannot be read, the ring goes out without its buttons.
@@ -72,22 +72,28 @@ export class NtfyNotifier implements Notifier {
       const buttonActions =
         answerTopic === undefined ? [] : toHttpActions(buttons, `${this.#settings.server}/${answerTopic}`)
       const secrets = [...credentials.secrets, ...buttons.map(({ key }) => key)].concat(answerTopic ?? [])
-      const outcome = await sendText({ ...request, message }, limits, sendOptions, async (part) => {
-        const publishOptions = {
-          topic: credentials.topic,
-          extraFields: this.#settings.extraFields,
-          isPlainText,
-          buttonActions,
-        }
-        const response = await this.#call(
-          '/',
-          credentials,
-          signal,
-          JSON.stringify(buildPublishBody(message, part, publishOptions)),
-        )
-        const result = response.ok ? toPostResult(response, secrets, isPlainText) : noResponseFailure(response)
+      const publish = async (part: TextPart, actions: readonly object[]) => {
+        const { extraFields } = this.#settings
+        const options = { topic: credentials.topic, extraFields, isPlainText, buttonActions: actions }
+        const body = JSON.stringify(buildPublishBody(message, part, options))
+        const response = await this.#call('/', credentials, signal, body)
+        const result = response.ok ? toPostResult(response, secrets) : noResponseFailure(response)
         if (result.ok) ids.push(result.id)
         return result
+      }
+      const publishWithButtons = async (part: TextPart) => {
+        if (buttonActions.length > 0) {
+          const result = await publish(part, buttonActions)
+          // The plain form is the last attempt, and a ring must not be lost for the sake of its buttons.
+          if (result.ok || !isPlainText || result.retryAdvice !== 'plain') return result
+        }
+        return publish({ ...part, text: `${NO_BUTTONS_NOTE}${part.text}` }, [])
+      }
+      const outcome = await sendText({ ...request, message }, limits, sendOptions, async (part) => {
+        const result = await (buttons.length > 0 && part.startIndex === 0
+          ? publishWithButtons(part)
+          : publish(part, []))
+        return result.ok ? result : preventRepeatedPlainTextRetry(result, isPlainText)
       })
       if (outcome.ok && edit !== undefined) await this.#clearNotification(edit, credentials, signal)
       // For an `alerts` message, return `ref` only if it includes the sequence ID needed to clear the notification
@@ -145,7 +151,7 @@ export class NtfyNotifier implements Notifier {
 /** A `ref` is the ID and the time of a message's last part, followed by the sequence ID of each part. */
 const listSequenceIds = (ref: string) => ref.split(' ').slice(2)
 
-function toPostResult(response: HttpResponse, secrets: readonly string[], plain: boolean): PostResult {
+function toPostResult(response: HttpResponse, secrets: readonly string[]): PostResult {
   const { id, time, code, sequence_id: sequence } = parseJsonObject(response.text) ?? {}
   if (response.status === 200) {
     if (typeof id === 'string' && /^[A-Za-z0-9]{1,64}$/.test(id)) {
@@ -162,7 +168,7 @@ function toPostResult(response: HttpResponse, secrets: readonly string[], plain:
       },
     )
   }
-  const failure = preventRepeatedPlainTextRetry(toStatusFailure(response, secrets), plain)
+  const failure = toStatusFailure(response, secrets)
   if (response.status !== 429 || failure.retryAfterMs !== undefined) return failure
   return { ...failure, retryAfterMs: code === QUOTA_EXCEEDED_CODE ? QUOTA_WAIT_MS : RATE_LIMIT_REFILL_MS }
 }
@@ -184,6 +190,15 @@ const LIMITS: TextLimits = {
 /** The fallback limits for a server that has a lower `message-size-limit` or has rejected the full message. */
 const PLAIN_LIMITS: TextLimits = { ...LIMITS, maxText: 1000 }
 
+/** The text of a message may name a button that it has lost. */
+const NO_BUTTONS_NOTE = 'This message’s buttons could not be sent. Use the watchdog’s page instead.\n\n'
+
+/** A message with buttons leaves room for the note that may replace them. */
+function chooseLimits({ isPlainText, buttons = [] }: SendRequest): TextLimits {
+  const limits = isPlainText ? PLAIN_LIMITS : LIMITS
+  return buttons.length === 0 ? limits : { ...limits, maxText: limits.maxText - limits.measure(NO_BUTTONS_NOTE) }
+}
+
 type PublishOptions = {
   readonly topic: string
   readonly extraFields?: NtfySettings['extraFields']
@@ -202,9 +217,9 @@ function buildPublishBody(
 ): object {
   const { title, text } = part
   const baseFields = { ...extraFields, topic, title, message: text, priority: toPriority(message, part) }
-  if (isPlainText) return baseFields
+  if (isPlainText) return buttonActions.length === 0 ? baseFields : { ...baseFields, actions: buttonActions }
   const click = findClickUrl(part)
-  const actions = [...(part.startIndex === 0 ? buttonActions : []), ...runbookActions(part)].slice(0, MAX_ACTIONS)
+  const actions = [...buttonActions, ...runbookActions(part)].slice(0, MAX_ACTIONS)
   return {
     ...baseFields,
     tags: [message.status, `severity-${message.severity}`, ...(message.kind === 'alerts' ? [] : [message.kind])],
