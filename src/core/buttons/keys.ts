@@ -33,6 +33,8 @@ export type KeyRecord = {
   readonly madeMs: number
   /** The presses that have been read, whatever became of them. */
   readonly pressIds: readonly string[]
+  /** A press that waits for the first readings after a start. It joins `pressIds` when that wait is over. */
+  readonly waitingPressId?: string
   /** When this key, or another one for the same order, has acted. */
   readonly usedMs?: number
   /** The follow-ups that its press may still need. */
@@ -64,6 +66,12 @@ const KEEP_AFTER_END_MS = DAY_MS
 
 export function isNewPress({ pressIds, isEndAnswered }: KeyRecord, pressId: string): boolean {
   return !isEndAnswered && !pressIds.includes(pressId) && pressIds.length < MAX_PRESSES
+}
+
+/** Records a press as read, so that it can neither run nor be answered when it is read again. */
+export function withPress(key: KeyRecord, pressId: string): KeyRecord {
+  const waitingPressId = key.waitingPressId === pressId ? undefined : key.waitingPressId
+  return { ...key, pressIds: [...key.pressIds, pressId], waitingPressId }
 }
 
 export const isTooLate = ({ ageMs }: { readonly ageMs: number }) => ageMs > MAX_PRESS_AGE_MS

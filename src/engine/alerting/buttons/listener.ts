@@ -5,7 +5,7 @@ import type { Clock } from '../../../ports/clock.ts'
 type ListenerDeps = {
   readonly clock: Clock
   readonly onPress: (press: Press) => void
-  /** Called for the first of a series of failures, and for a final one. */
+  /** Called for the first of a series of failures, and for a final one, but only while the channel has a live key. */
   readonly onFailure: (sentence: string, isFinal: boolean) => void
 }
 
@@ -17,6 +17,9 @@ export class PressListener {
   readonly #deps: ListenerDeps
   #listening: AbortController | undefined
   #running: Promise<void> = Promise.resolve()
+  #hasLiveKey = false
+  /** Set if a final failure has ended the listening while no key was live. The next live key resumes it. */
+  #hasYielded = false
   #nextReadMs = Number.NEGATIVE_INFINITY
   #failure: { readonly sentence: string; readonly isFinal?: boolean } | undefined
 
@@ -29,8 +32,10 @@ export class PressListener {
     return this.#failure
   }
 
-  start(): void {
-    if (this.#listening !== undefined) return
+  start(hasLiveKey: boolean): void {
+    this.#hasLiveKey = hasLiveKey
+    if (hasLiveKey) this.#hasYielded = false
+    if (this.#listening !== undefined || this.#hasYielded) return
     this.#listening = new AbortController()
     const { signal } = this.#listening
     this.#running = this.#running.then(() => this.#run(signal))
@@ -52,10 +57,15 @@ export class PressListener {
       const result = await this.reader.read(signal)
       if (result.ok) for (const press of result.presses) onPress(press)
       if (signal.aborted) return
-      this.#failure = result.ok ? undefined : result
+      const wasFailing = this.#failure !== undefined
+      this.#failure = result.ok || !this.#hasLiveKey ? undefined : result
       failures = result.ok ? 0 : failures + 1
       if (result.ok) continue
-      if (failures === 1 || result.isFinal) onFailure(result.sentence, result.isFinal === true)
+      if (result.isFinal && !this.#hasLiveKey) {
+        this.#hasYielded = true
+        return this.stop()
+      }
+      if (this.#hasLiveKey && (!wasFailing || result.isFinal)) onFailure(result.sentence, result.isFinal === true)
       const waitMs = Math.max(result.retryAfterMs ?? 0, Math.min(MINUTE_MS, failures * RETRY_STEP_MS))
       this.#nextReadMs = Math.max(this.#nextReadMs, clock.now().monoMs + waitMs)
     }

@@ -1,29 +1,22 @@
 import { isApplicationAlert } from '../../../core/alert-catalog/guest-conditions.ts'
 import type { Incident } from '../../../core/alert-catalog/types.ts'
 import { getAlertSummary } from '../../../core/alerts/incidents/incident.ts'
-import { isNewPress, isTooLate, type KeyRecord, mayAnswer, type Remedy } from '../../../core/buttons/keys.ts'
+import { isNewPress, isTooLate, type KeyRecord, mayAnswer, type Remedy, withPress } from '../../../core/buttons/keys.ts'
 import type { Hold } from '../../../core/codes.ts'
 import { formatShortList, stripFinalPeriod } from '../../../core/format.ts'
 import { findRestartStage } from '../../../core/guests/remedies.ts'
-import { elapsedMs, type Instant, MINUTE_MS } from '../../../core/time.ts'
 import type { Press, PressReader } from '../../../ports/buttons.ts'
-import type { Clock } from '../../../ports/clock.ts'
 import type { AlertingSetup, AlertPathDeps } from '../deps.ts'
 import { executeAcknowledge } from '../operator-commands.ts'
-import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from '../transaction-runner.ts'
+import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 import { findKey, findLiveKey, hashKey, isLive, listFiring, saveKey, useKey } from './keys.ts'
+import type { StartupWait, StartupWaitDeps } from './startup-wait.ts'
 
-export type PressDeps = Pick<AlertPathDeps, 'log' | 'remedies'> & {
-  readonly clock: Clock
-  readonly transactions: TransactionRunner
-  readonly setup: () => AlertingSetup
-  readonly isLeader: () => boolean
-  readonly closeSignal: AbortSignal
-}
-
-/** For this long after a start, a remedy waits for what has not been read yet. */
-const STARTUP_MS = 3 * MINUTE_MS
-const STARTUP_POLL_MS = 2_000
+export type PressDeps = StartupWaitDeps &
+  Pick<AlertPathDeps, 'log'> & {
+    readonly setup: () => AlertingSetup
+    readonly isLeader: () => boolean
+  }
 
 const ALREADY_USED = 'This button has already been used, so nothing more was done.'
 const NOT_SAVED = 'Nothing was done, because the watchdog cannot save its state. Check its disk.'
@@ -43,16 +36,16 @@ type Answer = { readonly text: string; readonly hasActed?: boolean }
 export class PressHandler {
   readonly #deps: PressDeps
   readonly #busyGuests = new Set<string>()
-  readonly #startedAt: Instant
+  readonly #startup: StartupWait
 
-  constructor(deps: PressDeps) {
+  constructor(deps: PressDeps, startup: StartupWait) {
     this.#deps = deps
-    this.#startedAt = deps.clock.now()
+    this.#startup = startup
   }
 
   async handle(channel: string, reader: PressReader, press: Press): Promise<void> {
     const { transactions, isLeader, closeSignal, log } = this.#deps
-    if (closeSignal.aborted || !isLeader()) return
+    if (closeSignal.aborted || !isLeader() || this.#startup.isWaiting(press.id)) return
     const admitted = transactions.run((tx) => admit(tx, channel, press))
     if (!admitted.ok) return log('warn', `A button was pressed on ${channel}. ${NOT_SAVED}`)
     if (admitted.value === undefined) return
@@ -60,13 +53,15 @@ export class PressHandler {
     if (mayAnswer(key) || refusal === undefined) await press.confirmReceipt(closeSignal)
     if (closeSignal.aborted) return
     const by = press.user === undefined ? `Someone on ${channel}` : `User ${press.user} on ${channel}`
-    const answer: Answer = refusal === undefined ? await this.#carryOut(key, reader, by) : { text: refusal }
+    const answer = refusal === undefined ? await this.#carryOut(key, reader, press, by) : { text: refusal }
+    if (answer === undefined) return
     if (!mayAnswer(key) && !answer.hasActed) return
     const answered = await press.answer(answer.text, closeSignal)
     if (!answered.ok) log('warn', `Could not answer a press on ${channel}: ${answered.sentence}`)
   }
 
-  async #carryOut(key: KeyRecord, reader: PressReader, by: string): Promise<Answer> {
+  /** Returns undefined if the press is left waiting, to be answered later. */
+  async #carryOut(key: KeyRecord, reader: PressReader, press: Press, by: string): Promise<Answer | undefined> {
     const { offer } = key
     if (offer.target === undefined) {
       const result = this.#deps.transactions.run((tx) => acknowledge(tx, key, by))
@@ -76,20 +71,11 @@ export class PressHandler {
     if (this.#busyGuests.has(guest)) return { text: 'An earlier press for this guest is still being carried out.' }
     this.#busyGuests.add(guest)
     try {
-      await this.#awaitReadings(offer)
-      if (this.#deps.closeSignal.aborted) return { text: STOPPING }
+      if (!(await this.#startup.awaitReadings(key, offer, press.id))) return undefined
       const privacy = await reader.checkPrivacy(this.#deps.closeSignal)
       return privacy.ok ? await this.#repair(key, offer, by) : { text: `Nothing was done. ${privacy.sentence}` }
     } finally {
       this.#busyGuests.delete(guest)
-    }
-  }
-
-  async #awaitReadings(remedy: Remedy): Promise<void> {
-    const { clock, closeSignal, remedies } = this.#deps
-    while (!closeSignal.aborted && elapsedMs(this.#startedAt, clock.now()) < STARTUP_MS) {
-      if (remedies?.()?.hasReadings(remedy)) return
-      await clock.sleep(STARTUP_POLL_MS, closeSignal)
     }
   }
 
@@ -115,12 +101,11 @@ export class PressHandler {
 function admit(tx: AlertTransaction, channel: string, press: Press): Admission | undefined {
   const key = findKey(tx, hashKey(press.key))
   if (key?.channel !== channel || !tx.setup.channel(channel)?.buttons || !isNewPress(key, press.id)) return undefined
-  const pressIds = [...key.pressIds, press.id]
   if (!isLive(tx, key)) {
-    saveKey(tx, { ...key, pressIds, isEndAnswered: true })
+    saveKey(tx, { ...withPress(key, press.id), isEndAnswered: true })
     return { key, refusal: ENDED }
   }
-  saveKey(tx, { ...key, pressIds })
+  saveKey(tx, withPress(key, press.id))
   if (key.usedMs !== undefined) return { key, refusal: ALREADY_USED }
   return { key, refusal: isTooLate(press) ? TOO_LATE : undefined }
 }

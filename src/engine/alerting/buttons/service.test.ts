@@ -88,6 +88,23 @@ test('a channel is read for an hour after its last key has ended, and that key i
   expect(countKeys()).toBe(1)
 })
 
+test('a conflict after the last key has ended only ends that listening', async () => {
+  const { bench, chat, read, answer, press, ring } = await open()
+  await ring()
+  await bench.submitAlerts(alertUpdate('HostDown', { status: 'resolved' }))
+  await bench.advance(5 * MINUTE)
+  const posts = chat.requests.length
+  const conflict = { ok: false, sentence: 'HTTP 409' }
+  read.mockClear()
+  read.mockResolvedValueOnce(conflict).mockResolvedValueOnce({ ...conflict, isFinal: true })
+  await bench.advance(10 * MINUTE)
+  expect([read.mock.calls.length, chat.requests.length]).toEqual([2, posts])
+  expect(JSON.stringify([bench.logMessages, bench.path.status()])).not.toContain('409')
+  await bench.submitAlerts(alertUpdate('Other', { startsMs: bench.wallMs }))
+  await press('a', chat.requests.at(-1)?.buttons?.[0]?.key)
+  expect(answer.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining('Acknowledged')])
+})
+
 test('an ended key does not acknowledge the next incident of its alert, and is answered once', async () => {
   const { bench, answer, press, ring } = await open()
   await ring()

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { isCriticalOrWorse } from '../../../core/alert-catalog/severity.ts'
 import type { Incident } from '../../../core/alert-catalog/types.ts'
 import { isRinging, type ReportContent } from '../../../core/alerts/delivery/compose.ts'
-import { BUTTON_LABELS, isListenedFor, type Offer } from '../../../core/buttons/keys.ts'
+import { BUTTON_LABELS, isListenedFor, type KeyRecord, type Offer } from '../../../core/buttons/keys.ts'
 import { chooseOffers, type OfferContext } from '../../../core/buttons/offers.ts'
 import { describeRemedy } from '../../../core/buttons/wording.ts'
 import { isUrgentRole } from '../../../core/problems/grouping/members.ts'
@@ -18,6 +18,7 @@ import { followPress } from './follow-ups.ts'
 import { hashKey, listFiring, listKeys, pruneKeys, saveKey } from './keys.ts'
 import { PressListener } from './listener.ts'
 import { type PressDeps, PressHandler } from './presses.ts'
+import { StartupWait } from './startup-wait.ts'
 
 type ButtonServiceDeps = PressDeps & {
   readonly wakeDispatcher: () => void
@@ -29,6 +30,7 @@ const INSPECT_EVERY_MS = 30_000
 /** Gives messages their buttons, and listens on each channel until an hour after its last key has ended. */
 export class ButtonService {
   readonly #deps: ButtonServiceDeps
+  readonly #startup: StartupWait
   readonly #presses: PressHandler
   readonly #listeners = new Map<string, PressListener>()
   /** The keys that this process has made, by their hashes, so that an edit or a retry needs no new one. */
@@ -37,8 +39,9 @@ export class ButtonService {
 
   constructor(deps: ButtonServiceDeps) {
     this.#deps = deps
-    this.#presses = new PressHandler(deps)
-    deps.closeSignal.addEventListener('abort', () => this.#listenOn(new Set()))
+    this.#startup = new StartupWait(deps)
+    this.#presses = new PressHandler(deps, this.#startup)
+    deps.closeSignal.addEventListener('abort', () => this.#listenFor([]))
   }
 
   /** The maximum time that the dispatcher may sleep before it calls `inspect` again. */
@@ -72,12 +75,14 @@ export class ButtonService {
     const keys = pruneKeys(tx).filter((key) => isListenedFor(key, tx.nowMs))
     const live = keys.filter(({ endedMs }) => endedMs === undefined)
     for (const key of live) followPress(tx, key)
+    for (const key of listKeys(tx))
+      if (this.#startup.abandonLostPress(tx, key)) tx.afterCommit(() => this.#reportLostPress(key))
     tx.afterCommit(() => {
       const { isLeader, closeSignal } = this.#deps
       const hashes = new Set(live.map(({ hash }) => hash))
       for (const hash of this.#plainKeys.keys()) if (!hashes.has(hash)) this.#plainKeys.delete(hash)
       this.#mayHaveKeys = keys.length > 0
-      this.#listenOn(new Set(isLeader() && !closeSignal.aborted ? keys.map(({ channel }) => channel) : []))
+      this.#listenFor(isLeader() && !closeSignal.aborted ? keys : [])
     })
     return false
   }
@@ -123,7 +128,8 @@ export class ButtonService {
     return setup.channel(channel)?.buttons && setup.notifier(channel)?.presses
   }
 
-  #listenOn(channels: ReadonlySet<string>): void {
+  #listenFor(keys: readonly KeyRecord[]): void {
+    const channels = new Set(keys.map(({ channel }) => channel))
     for (const [channel, listener] of this.#listeners) {
       const isReplaced = listener.reader !== this.#findReader(channel)
       if (isReplaced || !channels.has(channel)) listener.stop()
@@ -134,7 +140,7 @@ export class ButtonService {
       if (reader === undefined) continue
       const listener = this.#listeners.get(channel) ?? this.#createListener(channel, reader)
       this.#listeners.set(channel, listener)
-      listener.start()
+      listener.start(keys.some((key) => key.channel === channel && key.endedMs === undefined))
     }
   }
 
@@ -150,6 +156,14 @@ export class ButtonService {
         const lines = [sentence, 'Messages still arrive, but have no buttons until you reload or restart the watchdog.']
         if (isFinal) sendNotice(channel, { id: `buttons${Math.round(clock.now().wallMs)}`, title, lines })
       },
+    })
+  }
+
+  #reportLostPress({ channel, offer }: KeyRecord): void {
+    this.#deps.sendNotice(channel, {
+      id: `press${offer.incidents[0]}-${Math.round(this.#deps.clock.now().wallMs)}`,
+      title: `Your press of “${BUTTON_LABELS[offer.order]}” was not carried out`,
+      lines: ['Nothing was done, because the watchdog was interrupted before it could act. Press again.'],
     })
   }
 

@@ -12,6 +12,9 @@ export class Phone {
   reads = 0
   readFailure: { sentence: string; isFinal?: boolean } | undefined
   isPrivate = true
+  /** Like Telegram, it then gives a new reader only the presses that no reader has had. */
+  forgetsReadPresses = false
+  #readCount = 0
   readonly #site: Site
   readonly #presses: { id: string; key: string; atMs: number }[] = []
 
@@ -65,7 +68,7 @@ export class Phone {
   }
 
   #createReader(user: string | undefined): PressReader {
-    let seen = 0
+    let seen = this.forgetsReadPresses ? this.#readCount : 0
     const answer = async (text: string) => {
       this.answers.push(text)
       this.#site.note(`PHONE answer: ${text}`)
@@ -83,6 +86,7 @@ export class Phone {
           confirmReceipt: async () => {},
         }))
         seen = this.#presses.length
+        this.#readCount = seen
         return { ok: true, presses }
       },
     }

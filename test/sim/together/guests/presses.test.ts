@@ -83,6 +83,35 @@ test('a press that is late, public or refused in a pause does nothing, even afte
   expect([requests(), phone.answers.slice(3)]).toEqual([['reboot'], [expect.stringContaining('is being restarted')]])
 })
 
+/** After a start, a reset waits for a minute of readings. The watchdog is killed again in that minute. */
+async function interruptWaitingPress({ forgetsReadPresses }) {
+  const night = await ring(hang)
+  const { site, phone, press, wait, requests } = night
+  Object.assign(phone, { forgetsReadPresses })
+  site.watchdog.kill()
+  const { reads } = phone
+  await wait(2, () => phone.reads > reads)
+  await press('Reset VM')
+  expect([requests(), phone.answers]).toEqual([[], []])
+  site.watchdog.kill()
+  await wait(5)
+  return { ...night, listNotices: () => phone.posts.filter(({ text }) => text.includes('Press again')) }
+}
+
+test('a press whose wait for readings is interrupted acts once when it is read again', async () => {
+  const { site, phone, wait, requests, listNotices } = await interruptWaitingPress({ forgetsReadPresses: false })
+  site.watchdog.kill()
+  await wait(5)
+  expect([requests(), phone.answers, listNotices()]).toEqual([['reset'], [expect.stringMatching(/reset/)], []])
+})
+
+test('a press whose wait for readings is interrupted is answered if it cannot be read again', async () => {
+  const { press, requests, listNotices } = await interruptWaitingPress({ forgetsReadPresses: true })
+  expect([requests(), listNotices()]).toMatchObject([[], [{ severity: 'info' }]])
+  await press('Reset VM')
+  expect([requests(), listNotices().length]).toEqual([['reset'], 1])
+})
+
 test.each([
   ['has been replaced', kill, 'Start guest', ({ guest }) => Object.assign(guest, { seed: 'new' }), /replaced/],
   ['has moved', kill, 'Start guest', ({ guest }) => Object.assign(guest, { node: 'pve2' }), /has moved/],
