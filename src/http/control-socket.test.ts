@@ -99,7 +99,7 @@ describe('obstacles to listening', () => {
     expect(await call(served.socketPath, 'GET', '/api/v1/health')).toMatchObject({ status: 200 })
   })
 
-  it('a socket whose process was killed is replaced', async () => {
+  async function leaveStaleSocket(): Promise<string> {
     const path = join(directory, 'control.sock')
     const child = spawn(process.execPath, [
       '-e',
@@ -109,9 +109,25 @@ describe('obstacles to listening', () => {
     child.kill('SIGKILL')
     await new Promise((resolve) => child.once('close', resolve))
     expect(existsSync(path)).toBe(true)
+    return path
+  }
+
+  it('a socket whose process was killed is replaced', async () => {
+    const path = await leaveStaleSocket()
     const listening = await listenSocket(new Hono(), path)
     expect(listening.ok).toBe(true)
     expect(statSync(path).mode & 0o777).toBe(0o660)
+    if (listening.ok) await closeServer(listening.server)
+  })
+
+  it('a socket whose process was killed is replaced although the machine stalls meanwhile', async () => {
+    const path = await leaveStaleSocket()
+    // From this phase, the event loop runs its timers before it reports on a connection.
+    await new Promise((resolve) => setImmediate(resolve))
+    const attempt = listenSocket(new Hono(), path)
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_200)
+    const listening = await attempt
+    expect(listening).toMatchObject({ ok: true })
     if (listening.ok) await closeServer(listening.server)
   })
 

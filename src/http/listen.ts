@@ -145,7 +145,6 @@ export async function listenTcp(
 /** The longest path that fits into `sun_path` of unix(7), leaving room for the terminating zero. */
 export const MAX_SOCKET_PATH_BYTES = 107
 const SOCKET_MODE = 0o660
-const SOCKET_PROBE_TIMEOUT_MS = 1_000
 
 /**
  * Serves the app on a Unix socket with mode 0660. A stale socket file left by a dead process is replaced. Anything else
@@ -225,8 +224,8 @@ async function removeStaleSocket(path: string): Promise<ServerListenResult | und
 }
 
 /**
- * Tries to connect to a Unix socket and returns the error code. Returns undefined if the socket is in use, which means
- * that the connection succeeded or timed out.
+ * Tries to connect to a Unix socket, and returns the error code, or undefined if the socket is in use. This needs no
+ * timeout, because the kernel answers at once, with EAGAIN if the listener's queue is full (connect(2)).
  */
 function probeSocket(path: string): Promise<string | undefined> {
   return new Promise((resolve) => {
@@ -235,7 +234,6 @@ function probeSocket(path: string): Promise<string | undefined> {
       socket.destroy()
       resolve(code)
     }
-    socket.setTimeout(SOCKET_PROBE_TIMEOUT_MS, () => done(undefined))
     socket.once('connect', () => done(undefined))
     socket.once('error', (error: NodeJS.ErrnoException) => done(error.code ?? 'UNKNOWN'))
   })
