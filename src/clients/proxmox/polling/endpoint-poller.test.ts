@@ -236,6 +236,32 @@ test('a refresh polls the given sections immediately', async () => {
   await poller.close()
 })
 
+test('a refresh that finds the endpoint down is made up for as soon as it is back', async () => {
+  const { clock, endpoint, poller, calls } = polling(pveNodeScript('pve1'))
+  await clock.advance(61_000)
+  endpoint.script = () => ({ disconnect: true })
+  await clock.advance(POLL_MS)
+  const before = calls('/nodes/pve1/services')
+  endpoint.script = pveNodeScript('pve1')
+  await poller.refresh(['services'])
+  expect([poller.up, calls('/nodes/pve1/services')]).toEqual([false, before])
+  await clock.advance(POLL_MS)
+  expect(calls('/nodes/pve1/services')).toBe(before + 1)
+  await poller.close()
+})
+
+test('a refresh that fails is retried as soon as a scheduled request would be', async () => {
+  const { clock, endpoint, poller } = polling(pveNodeScript('pve1'))
+  await clock.advance(61_000)
+  endpoint.script = () => ({ disconnect: true })
+  await poller.refresh(['services'])
+  endpoint.script = pveNodeScript('pve1')
+  expect(poller.errors.services).toBeDefined()
+  await clock.advance(4 * POLL_MS)
+  expect(poller.errors.services).toBeUndefined()
+  await poller.close()
+})
+
 test('the response to an older request does not replace that of a newer one', async () => {
   const { clock, endpoint, poller } = polling(pveNodeScript('pve1'))
   await clock.advance(61_000)

@@ -139,16 +139,29 @@ export class EndpointPoller {
     await this.#pollLoops
   }
 
-  /** Polls these sections immediately, regardless of their schedule. */
+  /** Polls these sections immediately, regardless of their schedule. One that cannot be read now is polled soon. */
   async refresh(sections: readonly Section[]): Promise<void> {
     const scope = this.#deps.getPollScope(this)
-    const sectionsToPoll = sections.filter(
-      (section) =>
-        section === 'status' ||
-        (this.#isReachable && scope.includesNodeData && (scope.pollsClusterData || !isClusterWide(section))),
-    )
-    await Promise.all(sectionsToPoll.map((section) => this.#poll(this.#getTask(section), { isRefresh: true })))
-    if (sectionsToPoll.length > 0) this.#deps.onChange()
+    const tasks = sections.map((section) => this.#getTask(section))
+    for (const task of tasks) if (!this.#canPoll(task)) this.#bringForward(task, 0)
+    const isInScope = (section: Section) =>
+      section === 'status' || (scope.includesNodeData && (scope.pollsClusterData || !isClusterWide(section)))
+    const tasksToPoll = tasks.filter((task) => this.#canPoll(task) && isInScope(task.reader.section))
+    await Promise.all(tasksToPoll.map((task) => this.#refreshTask(task)))
+    if (tasksToPoll.length > 0) this.#deps.onChange()
+  }
+
+  async #refreshTask(task: PollTask): Promise<void> {
+    const failure = await this.#poll(task, { isRefresh: true })
+    if (failure !== undefined)
+      this.#bringForward(task, sectionIntervalMs(task.reader.section, this.#deps.pollMs, failure))
+  }
+
+  #bringForward(task: PollTask, delayMs: number): void {
+    const dueMs = this.#deps.clock.now().monoMs + delayMs
+    if (dueMs >= task.dueMs) return
+    task.dueMs = dueMs
+    this.#sleeps.wakeAll()
   }
 
   async #runPollLoop(lane: PollLane): Promise<void> {
