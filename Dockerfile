@@ -1,4 +1,4 @@
-# docs/install.md#container explains how to build and run this image. CI pins both base images by digest.
+# docs/container.md explains how to build and run this image. CI pins both base images by digest.
 ARG BASE=debian:trixie-slim
 ARG BUILD_BASE=node:24-trixie-slim
 

@@ -1,4 +1,4 @@
-# Run `docker compose run --rm --build watchdog setup`, then `docker compose up --detach`. See docs/install.md#container.
+# Run `docker compose run --rm --build watchdog setup`, then `docker compose up --detach`. See docs/container.md.
 services:
   watchdog:
     build:
@@ -26,7 +26,7 @@ services:
       MODE: dry-run
       KASA_PASSWORD: ${KASA_PASSWORD:-}
       # If Docker runs in a VM or an LXC container: that guest's ID, or `none` if it is on none of the hosts. See
-      # docs/install.md#docker-in-a-vm.
+      # docs/container.md#docker-in-a-vm.
       RUNS_IN: ${RUNS_IN:-}
       ACCEPT_SELF_CUT: ${ACCEPT_SELF_CUT:-}
     volumes:

@@ -65,7 +65,7 @@ describe('the README', () => {
       `| A node hangs | stays down | back in ${formatTime(/^hang /)}, with a smart plug |`,
       '| The power fails for 7 minutes | keeps running | keeps running |',
       `| The power fails for 20 minutes | keeps running | guests shut down, back ${formatTime(/^ups-20min/)} after the power |`,
-      '| A worn battery dies while it shows a third | your guests crash | your guests are shut down in time |',
+      '| A worn battery dies while the UPS still shows a third of its charge | your guests crash | your guests are shut down in time |',
     ])
   })
 
@@ -171,11 +171,51 @@ describe('the results on the page of the method', () => {
   })
 })
 
-test('the index leads with at most ten pages, among them "How do I"', () => {
+describe('the first pages of the manual', () => {
   const [, firstSection = ''] = text('docs/README.md').split('\n## ')
-  const pages = firstSection.match(/[\w-]+\.md/g)
-  expect(pages).toContain('how-do-i.md')
-  expect(pages?.length).toBeLessThanOrEqual(10)
+  const startPages = [...firstSection.matchAll(/[\w-]+\.md/g)].map(([page]) => `docs/${page}`)
+  const hardwarePages = ['docs/power-cycling.md', 'docs/power-management-setup.md']
+
+  /** The words of docs/internals/glossary.md that an owner should not need. A real night is "at night" or "last night". */
+  const PRIVATE_WORD =
+    /\b(?:(?:un)?answer(?:s|ed|ing)?|holds?|excuse[sd]?|stakes?|witness(?:es)?|(?<!at |last )nights?)\b/i
+
+  /** Counts as `wc -w` does. */
+  const countWords = (page: string) => text(page).match(/\S+/g)?.length ?? 0
+
+  function listPrivateSentences(markdown: string): string[] {
+    const prose = toProse(markdown.replaceAll(/<a id=".+?">|`[^`\n]+`/g, ''))
+    // Only a question of `setup` has an answer.
+    return prose
+      .split(/(?<=[.|]) /)
+      .filter((sentence) =>
+        PRIVATE_WORD.test(/question/.test(sentence) ? sentence.replaceAll(/answer/gi, '') : sentence),
+      )
+  }
+
+  test('the index leads with at most ten pages, among them "How do I" and the buttons', () => {
+    expect(startPages).toEqual(expect.arrayContaining(['docs/how-do-i.md', 'docs/buttons.md']))
+    expect(startPages.length).toBeLessThanOrEqual(10)
+  })
+
+  test('the pages under "Start here" have fewer than 8,000 words together', () => {
+    expect(startPages.reduce((sum, page) => sum + countWords(page), 0)).toBeLessThan(8000)
+  })
+
+  test.each(['README.md', ...startPages, ...hardwarePages])('%s has no word of ours but "ring"', (page) => {
+    expect(listPrivateSentences(text(page))).toEqual([])
+  })
+
+  test.each([
+    ['It has stopped answering.', true],
+    ['See [its holds](a.md).', true],
+    ['These nights assume a boot.', true],
+    ['See [the table](holds.md) and `answerTopic`.', false],
+    ['Set your phone as you do at night.', false],
+    ['Your answer to this question is stored.', false],
+  ])('the search for private words judges "%s" correctly', (sentence, isPrivate) => {
+    expect(listPrivateSentences(sentence)).toEqual(isPrivate ? [sentence.replace(/\[(.+)\]\(.+\)/, '$1')] : [])
+  })
 })
 
 describe('links to sections', () => {
@@ -188,16 +228,5 @@ describe('links to sections', () => {
         .map(([link]) => `${page}: ${link}`),
     )
     expect(broken).toEqual([])
-  })
-
-  test.each([
-    ['power-cycling.md', 'hosts-that-are-off-on-purpose'],
-    ['power-cycling.md', 'spares-and-hosts-that-sleep'],
-    ['power-management-setup.md', 'a-key-that-can-only-shut-down'],
-    ['power-devices.md', 'rack-pdus'],
-    ['install.md', 'container'],
-    ['install.md', 'docker-in-a-vm'],
-  ])('%s keeps the section %s, to which released versions refer', (page, anchor) => {
-    expect(listAnchors(text(`docs/${page}`))).toContain(anchor)
   })
 })

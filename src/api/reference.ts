@@ -42,9 +42,9 @@ ${events.join('\n')}
 ## Alerts
 
 The alerts that the watchdog raises itself ([alerting.md](alerting.md)). \`alerts.disable\` accepts these names.
-With \`ring: when-needed\`, [what is at stake](alerting.md#what-is-at-stake) decides whether a critical alert rings.
+With \`ring: when-needed\`, [what you could lose](alerting-details.md#how-loud-a-problem-is) decides whether a critical alert rings.
 
-| alert | severity | at stake | sent | meaning |
+| alert | severity | you could lose | sent | meaning |
 |---|---|---|---|---|
 ${alerts.join('\n')}
 `

@@ -12,7 +12,7 @@ const NEEDS_NETWORK = /apt-get install|git clone|setup\.mjs/
 
 const blocks = (text: string) => [...text.matchAll(/```sh\n(.*?)```/gs)].map(([, block = '']) => block)
 
-const [cloned = 'false'] = blocks(page('install').split('\n## A clone\n')[1] ?? '')
+const [cloned = 'false'] = blocks(page('install-from-source').split('\n## A clone\n')[1] ?? '')
 const lines = cloned.trim().split('\n')
 const setup = lines.at(-1)
 const install = lines

@@ -65,7 +65,7 @@ describe('examples', () => {
 describe('what the manual says to add to the file that `init` writes', () => {
   it.each([
     ['proxmox.md', 'Set it up'],
-    ['alerting.md', 'A channel without `setup`'],
+    ['alerting-details.md', 'A channel without `setup`'],
   ])('the snippet in %s, section %s, can be added to the file that `init` writes', (page, title) => {
     const section = readFileSync(join(root, 'docs', page), 'utf8').split(`\n## ${title}\n`)[1] ?? ''
     const [, shown = 'missing'] = /```yaml\n(.*?)```/s.exec(section) ?? []
