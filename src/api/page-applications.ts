@@ -12,6 +12,8 @@ export type GuestApplicationRows = Omit<GuestApplicationsView, 'applications'> &
   readonly applications: readonly ApplicationRow[]
   /** How many of them "Let them ring" covers. */
   readonly confirmableCount: number
+  /** Whether the guest runs without a watched application. */
+  readonly isUnwatched: boolean
   /** Whether "Allow restarts" lists the guest. */
   readonly isConsentOffered: boolean
 }

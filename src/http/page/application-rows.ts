@@ -4,7 +4,7 @@ import { BUILT_IN_SOURCE_LABEL } from '../../core/alerts/own/build-update.ts'
 import { BUILT_IN_ALERTS } from '../../core/alerts/own/catalog.ts'
 import { findMatchingSilence, parseSilences } from '../../core/alerts/routing/muting.ts'
 import { checkAlertLabels } from '../../core/checks/catalog.ts'
-import { listConfirmableIds } from '../../core/checks/guests/application-results.ts'
+import { isUnwatchedGuest, listConfirmableIds } from '../../core/checks/guests/application-results.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { isConsentOffered } from '../../core/guests/applications/choices.ts'
 import { type ApplicationAlertName, predictFailure } from '../../core/guests/applications/outlook.ts'
@@ -49,6 +49,7 @@ export function createApplicationRowBuilder(daemon: Daemon, model: ClusterModel)
       ...toGuestView(model, { ...report, guest, applications: [] }),
       applications,
       confirmableCount: unansweredIds.length,
+      isUnwatched: isUnwatchedGuest({ ...report, guest }),
       isConsentOffered: isConsentOffered(report),
     }
   }

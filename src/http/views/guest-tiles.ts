@@ -7,7 +7,13 @@ import {
   type Tone,
 } from '../../api/page.ts'
 import { isOffByHabit } from '../../api/text/down-after.ts'
-import { type GuestReport, isWatched, listGuestReports } from '../../core/checks/guests/application-results.ts'
+import { assessGuest } from '../../core/assessment/assess.ts'
+import {
+  type GuestReport,
+  isUnwatchedGuest,
+  isWatched,
+  listGuestReports,
+} from '../../core/checks/guests/application-results.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { getDependencies, isWatchdogGuest } from '../../core/dependencies/queries.ts'
@@ -22,6 +28,10 @@ export const MAX_GUEST_TILES = 60
 export type AssessedGuest = {
   readonly tile: GuestTile
   readonly isUp: boolean
+  /** True if the guest is off and is meant to be, even if it has a warning. */
+  readonly isResting: boolean
+  /** True if the guest runs without a watched application. */
+  readonly lacksApplication: boolean
   /** False if a tag silences the guest's alerts. */
   readonly isWatched: boolean
   /** True if its applications are not probed for an everyday reason, such as a backup. */
@@ -42,14 +52,22 @@ export function assessGuests(daemon: Daemon, model: ClusterModel, problems: read
   const problemsByGuest = indexByGuest(problems.filter(isTrouble))
   const dependencies = getDependencies(daemon.state())
   const ownGuests = guests.filter(({ id }) => isWatchdogGuest(dependencies, model.cluster, id))
-  return buildGuestRows(daemon, model, guests).map((row) => ({
-    tile: buildTile(row, reports.get(row.vmid), problemsByGuest.get(row.id)),
-    isUp: isUp(row),
-    isWatched: !isSilenced(row),
-    isExcused: isUp(row) && EVERYDAY_EXCUSES.includes(reports.get(row.vmid)?.excuse?.code),
-    runsWatchdog: ownGuests.some(({ vmid }) => vmid === row.vmid),
-    failingApplications: isUp(row) ? listFailingApplications(reports.get(row.vmid)) : [],
-  }))
+  const isLeftOff = ({ vmid }: GuestRow) =>
+    guests.some((guest) => guest.vmid === vmid && assessGuest(guest, getCheckContext(model)).isLeftOff)
+  return buildGuestRows(daemon, model, guests).map((row) => {
+    const report = reports.get(row.vmid)
+    const tile = buildTile(row, report, problemsByGuest.get(row.id))
+    return {
+      tile,
+      isUp: isUp(row),
+      isResting: tile.group === 'stopped' || (row.tone === 'unknown' && isLeftOff(row)),
+      lacksApplication: report === undefined ? isUp(row) : isUnwatchedGuest(report),
+      isWatched: !isSilenced(row),
+      isExcused: isUp(row) && EVERYDAY_EXCUSES.includes(report?.excuse?.code),
+      runsWatchdog: ownGuests.some(({ vmid }) => vmid === row.vmid),
+      failingApplications: isUp(row) ? listFailingApplications(report) : [],
+    }
+  })
 }
 
 /** Returns the first problem that links to each guest, or has a button for it. */

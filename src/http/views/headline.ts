@@ -8,8 +8,9 @@ import { MINUTE_MS } from '../../core/time.ts'
 import { mapInSteps } from '../../io/event-loop.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { WatchedClusterModel } from './cluster-models.ts'
-import { type AssessedGuest, assessGuests, isTrouble } from './guest-tiles.ts'
+import { type AssessedGuest, assessGuests } from './guest-tiles.ts'
 import { buildProblemRows } from './problem-rows.ts'
+import { findTopProblem, isUnreadable } from './top-problem.ts'
 
 /** The maximum number of alerts that the page lists, starting with the newest. For older alerts it shows only a count. */
 export const MAX_PAGE_ALERTS = 200
@@ -26,6 +27,7 @@ type Site = {
   readonly guests: readonly AssessedGuest[]
   readonly firstScan: FirstScanProgress | undefined
   readonly topProblem: ProblemRow | undefined
+  readonly unreadableClusters: readonly string[]
 }
 
 /**
@@ -42,18 +44,22 @@ export async function assessSite(
   const problems = buildProblemRows(status, models, alerts, daemon.state(), daemon.now())
   const guests = (await mapInSteps(models, (model) => assessGuests(daemon, model, problems))).flat()
   const firstScan = daemon.applicationChoices?.()?.getFirstScan()
-  const site = { status, models, guests, firstScan, topProblem: findTopProblem(problems) }
+  const unreadableClusters = listUnreadableClusters(models, status)
+  const topProblem = findTopProblem(problems, status, unreadableClusters)
+  const site = { status, models, guests, firstScan, topProblem, unreadableClusters }
   const counts = countSite(site)
   const headline = buildHeadline(site, counts)
   const summary: Summary = { needsOwner: assessNeedForOwner(site, problems, headline, counts), ...counts }
   return { headline, summary, problems, guests }
 }
 
-function findTopProblem(problems: readonly ProblemRow[]): ProblemRow | undefined {
-  return (
-    problems.find((problem) => problem.kind === 'power' || isTrouble(problem)) ??
-    problems.find(({ kind, planned }) => planned && kind !== 'pause')
-  )
+/** Just after the watchdog's start, a cluster counts as unreadable only if a request to it has failed. */
+function listUnreadableClusters(models: readonly ClusterModel[], { started }: Status): string[] {
+  const hasFailed = ({ unreachableEndpointErrors, nodes }: ClusterModel) =>
+    Object.keys(unreachableEndpointErrors).length > 0 || nodes.some(({ errors }) => errors.status !== undefined)
+  return models
+    .filter((model) => isUnreadable(model) && (started.agoMs > MAX_STARTING_MS || hasFailed(model)))
+    .map(({ cluster }) => cluster)
 }
 
 /** If the watchdog is unhealthy or isolated, everything else that it reports is unreliable. */
@@ -93,8 +99,8 @@ function mayMissProblems({ status, models, firstScan }: Site, counts: Counts): b
 /**
  * Chooses the headline. In order of preference, it shows:
  * 1. A warning that the watchdog is unhealthy or isolated.
- * 2. The first serious problem.
- * 3. Planned work in progress.
+ * 2. The first serious problem, or else planned work in progress.
+ * 3. That Proxmox cannot be read, if no problem says so.
  * 4. The number of firing alerts that are not listed.
  * 5. The applications that are failing, but are not down yet.
  * 6. The progress of the first scan for applications.
@@ -108,10 +114,16 @@ function buildHeadline(site: Site, counts: Counts): Headline {
   const note = summary.sentence
   if (topProblem !== undefined)
     return { tone: topProblem.tone, sentence: `${topProblem.title}.`, problem: topProblem.id, note }
+  if (site.unreadableClusters.length > 0) return describeUnreadable(site, note)
   const unlistedAlerts = countUnlistedAlerts(status)
   if (unlistedAlerts === 0) return describeFailing(site, note) ?? describeFirstScan(site) ?? summary
   const alerts = formatCount(unlistedAlerts, 'older alert is', 'older alerts are')
   return { tone: 'warning', sentence: `${alerts} firing but not listed.`, note }
+}
+
+function describeUnreadable({ models, unreadableClusters }: Site, note: string): Headline {
+  const subject = models.length === 1 ? 'Proxmox' : `Proxmox in ${formatList(unreadableClusters)}`
+  return { tone: 'unknown', sentence: `The watchdog cannot see ${subject}.`, note }
 }
 
 function describeFailing({ guests }: Site, summary: string): Headline | undefined {
@@ -152,7 +164,7 @@ function countSite({ status, guests: allGuests, topProblem }: Site): Counts {
   const count = (standings: readonly Standing[]) => tally(isReliable ? standings : standings.map(() => 'unknown'))
   // On a quiet site, one missed probe is no sign of trouble.
   const toleratedMisses = topProblem === undefined ? 1 : 0
-  const guests = allGuests.filter(({ tile, isWatched }) => isWatched && tile.group !== 'stopped')
+  const guests = allGuests.filter(({ isWatched, isResting }) => isWatched && !isResting)
   return {
     hosts: count(status.hosts.map((host) => getHostStanding(host, toleratedMisses))),
     guests: count(guests.map(getGuestStanding)),
@@ -224,9 +236,9 @@ function listBlindSpots(site: Site): string[] {
   const unreadClusters = site.models.flatMap(({ cluster, trusted }) => (trusted || isCounted(cluster) ? [] : cluster))
   const running = site.guests.filter(({ isUp }) => isUp)
   const silenced = running.filter(({ isWatched }) => !isWatched).length
-  const bare = running.filter(
-    ({ tile, isWatched, runsWatchdog }) => isWatched && !runsWatchdog && tile.applications.length === 0,
-  ).length
+  const bare = site.guests.filter(({ lacksApplication }) => lacksApplication)
+  // The watchdog's own guest needs no application, and a tag is mentioned anyway.
+  const isBareWorthNoting = bare.some(({ isWatched, runsWatchdog }) => isWatched && !runsWatchdog)
   const excused = running.flatMap(({ tile, isExcused }) => (isExcused ? tile.applications : []))
   const unchecked = excused.filter(({ state }) => state === 'unknown').length
   const off = running.flatMap(({ tile }) => tile.applications).filter(({ state }) => state === 'off').length
@@ -235,6 +247,6 @@ function listBlindSpots(site: Site): string[] {
     off > 0 && `${formatCount(off, 'application is', 'applications are')} off, as you allow.`,
     unchecked > 0 && `${formatCount(unchecked, 'application is', 'applications are')} not checked now.`,
     silenced > 0 && `${formatCount(silenced, 'guest is', 'guests are')} not watched because of a tag.`,
-    bare > 0 && `No application is watched in ${formatCount(bare, 'guest')}.`,
+    isBareWorthNoting && `No application is watched in ${formatCount(bare.length, 'guest')}.`,
   ].filter((sentence) => sentence !== false)
 }

@@ -1,4 +1,4 @@
-import { type Action, type AlertRow, type ProblemRow, SEVERITY_TONE } from '../../api/page.ts'
+import { type Action, type AlertRow, type ProblemRow, SEVERITY_TONE, type Tone } from '../../api/page.ts'
 import type { PowerRequest } from '../../api/power.ts'
 import type { Problem } from '../../api/problems.ts'
 import type { Status } from '../../api/status.ts'
@@ -12,6 +12,7 @@ import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { stripFinalPeriod } from '../../core/format.ts'
 import type { AdvisedOrder } from '../../core/guards/advice.ts'
 import { stripTitlePrefix } from '../../core/problems/format.ts'
+import { isIntendedStop } from '../../core/problems/grouping/causes.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
 import { getGuestAction } from './guest-rows.ts'
@@ -44,7 +45,7 @@ export function buildProblemRows(
       // Omit the detail for a failed host, because the host's own screen shows its probe results.
       detail: kind === 'host' && !planned ? undefined : withoutTitle(detail),
       action: withoutTitle(action) || action,
-      tone: silenced ? 'unknown' : SEVERITY_TONE[getShownSeverity(problem)],
+      tone: chooseTone(problem),
       due: due && { what: due.what, at: toStableTimestamp(due.at, now) },
       since: toStableTimestamp(problem.since, now),
       consequences: problem.consequences
@@ -60,6 +61,15 @@ export function buildProblemRows(
       ...collectApplicationActions(problem, alerts),
     }
   })
+}
+
+/** That the owner has stopped some guests is only a notice, unless something else has failed because of it. */
+function chooseTone(problem: Problem): Tone {
+  const { silenced, status, alerts, downGuests = [] } = problem
+  if (silenced) return 'unknown'
+  const tone = SEVERITY_TONE[getShownSeverity(problem)]
+  const isHarmless = isIntendedStop(problem) && status === 'handled' && alerts.length <= downGuests.length
+  return tone === 'warning' && isHarmless ? 'info' : tone
 }
 
 export function buildProblemLink(

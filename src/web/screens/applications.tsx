@@ -97,12 +97,12 @@ function ApplicationLines({ guests }: ApplicationList) {
 }
 
 function UnwatchedGuests({ guests }: ApplicationList) {
-  const unwatched = guests.filter(({ notWatched }) => notWatched)
+  const unwatched = guests.filter(({ isUnwatched }) => isUnwatched)
   if (unwatched.length === 0) return null
   return (
     <section class="card" aria-label="Not watched">
-      <details open={unwatched.length === guests.length}>
-        <summary>{formatCount(unwatched.length, 'guest')} without a watched application</summary>
+      <details open={guests.every(({ notWatched }) => notWatched)}>
+        <summary>No application is watched in {formatCount(unwatched.length, 'guest')}</summary>
         <VirtualList
           items={unwatched}
           renderRow={(view) => (

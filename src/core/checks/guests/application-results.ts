@@ -1,4 +1,5 @@
 import type { GuestModel } from '../../cluster/model-types.ts'
+import type { Hold } from '../../codes.ts'
 import { formatCount, formatGuestName, stripFinalPeriod } from '../../format.ts'
 import type { ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
@@ -31,10 +32,15 @@ export function listConfirmableIds({ applications, notWatched }: ApplicationRepo
     .map(({ id }) => id)
 }
 
+/** Every screen counts these as the guests in which no application is watched. A stopped guest needs none. */
+export function isUnwatchedGuest(report: GuestReport): report is GuestReport & { readonly notWatched: Hold } {
+  return report.notWatched !== undefined && report.guest.running !== false
+}
+
 const listUnwatchedGuests = (context: ClusterContext) =>
-  listGuestReports(context).flatMap(({ guest, notWatched }) =>
-    notWatched === undefined || guest.running === false ? [] : { guest, reason: notWatched.code },
-  )
+  listGuestReports(context)
+    .filter(isUnwatchedGuest)
+    .map(({ guest, notWatched }) => ({ guest, reason: notWatched.code }))
 
 const isPortOnly = ({ protocol, isDns }: ApplicationStatus) => protocol === 'tcp' && !isDns
 

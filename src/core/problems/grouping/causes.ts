@@ -447,7 +447,7 @@ function describeStoppedGuest(site: ProblemContext, alert: ProblemAlert): Cause 
   return { ...cause, id: `alert/${group}/${cluster}/${Math.floor(stoppedMs / STOP_PERIOD_MS)}`, kind: 'group' }
 }
 
-export function isIntendedStop({ id }: Cause): boolean {
+export function isIntendedStop({ id }: Pick<Cause, 'id'>): boolean {
   return id.startsWith('alert/intended/')
 }
 

@@ -73,7 +73,7 @@ deepTest('a backup leaves the headline green, and the watchdog’s own guest nee
   expect((await look()).headline).toEqual({
     tone: 'ok',
     sentence: '1 host, 5 guests and 1 application are up.',
-    note: '1 application is not checked now. No application is watched in 2 guests.',
+    note: '1 application is not checked now. No application is watched in 3 guests.',
   })
 })
 
@@ -109,7 +109,7 @@ deepTest('a guest that its owner has shut down is stopped, not down, although it
   site.atThisMoment(() => addTask(site.world, site.cluster, { node: 'pve1', type: 'qmshutdown', id: '103', forMs: 0 }))
   guest.running = false
   await wait(3)
-  expect((await createOverviewBuilder(daemon())()).guests[0]).toMatchObject({ state: 'stopped', tone: 'warning' })
+  expect((await createOverviewBuilder(daemon())()).guests.at(-1)).toMatchObject({ name: 'minecraft', state: 'stopped' })
 })
 
 deepTest.for([
