@@ -323,7 +323,7 @@ test.each([
       return true
     },
   }
-  const form = new ChannelForm(new Dialogue(NULL_CLI.terminal, {}, prompts), server.url)
+  const form = new ChannelForm(new Dialogue(NULL_CLI.terminal, {}, prompts), { telegramApiUrl: server.url })
   expect((await form.ask(false)).address).toBe(`telegram://${telegram.token}@telegram?chats=${chat}`)
   expect([form.isBotShared, server.requests.length === 0]).toEqual([!isOwn, !isOwn])
   expect(printed.join().includes('web.telegram.org')).toBe(!isOwn)

@@ -1,17 +1,10 @@
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { SOCKET_NAME } from '../../src/api/socket-name.ts'
-import { listDiscoverableEndpoints } from '../../src/app/lab/fresh-lab.ts'
-import { preloadDaemon, startLabDaemon } from '../../src/app/lab/lab-daemon.ts'
-import { ConfigurationDraft } from '../../src/app/setup/draft.ts'
-import { SystemClock } from '../../src/app/system-clock.ts'
-import { Client } from '../../src/cli/client.ts'
 import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
 import { DiscordEmulator } from '../../src/lab/servers/channels/discord.ts'
-import { LAB_API_TOKEN, LAB_CREDENTIALS } from '../../src/lab/servers/index.ts'
+import { LAB_CREDENTIALS } from '../../src/lab/servers/index.ts'
 import { singleNodeLab } from '../../src/lab/world/cluster/home-cluster.ts'
-import { CANCEL, ENTER, type Exchange, SetupSite } from './site.ts'
+import { openLoneNode, openWithService } from './lone-node.ts'
+import { CANCEL, ENTER, type Exchange } from './site.ts'
 
 /** test/packages/lxc.test.ts counts these. */
 const INSTALLER_ANSWERS = 3
@@ -22,45 +15,6 @@ const SAVE: Exchange[] = [
 ]
 const SKIP_SCAN: Exchange = ['Looking for applications', ENTER]
 const ACT = 'Allow the watchdog to take action'
-
-/** Opens a single node, and returns the options with which the installer starts `setup` in its container. */
-async function openLoneNode(spec = singleNodeLab()) {
-  const site = await SetupSite.open({ spec })
-  site.environment = { machine: { guest: 'container', ownAddresses: [`${site.network}.200`] }, networks: [] }
-  const tokenFile = site.secret(JSON.stringify({ 'full-tokenid': LAB_API_TOKEN.id, value: LAB_API_TOKEN.secret }))
-  return { site, options: { address: site.address(), fingerprint: site.fingerprint(), tokenFile, runsIn: '110' } }
-}
-
-/** Opens a single node on which `setup` can start a real watchdog. */
-async function openWithService(spec = singleNodeLab()) {
-  const { site, options } = await openLoneNode(spec)
-  const startWatchdog = async () => {
-    // The watchdog of a test stays on loopback.
-    const draft = new ConfigurationDraft(site.text())
-    draft.set(['http', 'listen'], `${site.network}.200`)
-    writeFileSync(site.file, draft.text())
-    await preloadDaemon()
-    const started = await startLabDaemon(site.file, listDiscoverableEndpoints(site.lab), {
-      clock: new SystemClock(),
-      onFatal() {},
-    })
-    if (!started.ok) return started
-    onTestFinished(() => started.stop(AbortSignal.abort()))
-    return { ok: true, sentence: 'Started.' }
-  }
-  site.environment = { ...site.environment, startWatchdog }
-  const client = new Client(join(site.folder, 'state', SOCKET_NAME))
-  const readAnswers = async () => {
-    const { guests } = (await client.call('applications')).value
-    const listGuests = (isSo) => guests.filter(isSo).map(({ title }) => title)
-    return {
-      mode: (await client.call('status')).value.mode,
-      ringing: listGuests(({ applications }) => applications.some(({ origin }) => origin === 'confirmed')),
-      restarted: listGuests(({ restart }) => restart.isAllowed),
-    }
-  }
-  return { site, options, readAnswers }
-}
 
 test('an owner of one node who accepts every proposal is protected after 14 answers, the installer’s included', async () => {
   const { site, options, readAnswers } = await openWithService()

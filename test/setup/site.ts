@@ -30,6 +30,8 @@ export class SetupSite {
   readonly folder = mkdtempSync(join(tmpdir(), 'watchdog-setup-'))
   readonly file = join(this.folder, 'config.yaml')
   environment: SetupEnvironment = { machine: {}, networks: [] }
+  /** The choices of each question with one answer that the last run has asked. */
+  selections: readonly (readonly Choice[])[] = []
 
   private constructor(lab: Lab, network: string) {
     this.lab = lab
@@ -120,11 +122,16 @@ export class SetupSite {
       const value = typeof given === 'function' ? await given() : given
       return (value === ENTER ? initial : value === CANCEL ? undefined : value) as never
     }
+    const selections: (readonly Choice[])[] = []
+    this.selections = selections
     const prompts: Prompts = {
       text: (message, initial = '') => answer(message, initial),
       secret: (message) => answer(message, ''),
       confirm: answer,
-      select: (message, choices: readonly Choice[], initial) => answer(message, initial ?? choices[0]?.value),
+      select(message, choices: readonly Choice[], initial) {
+        selections.push(choices)
+        return answer(message, initial ?? choices[0]?.value)
+      },
       multiselect: (message, choices, initial) => {
         print(choices.map(({ label, hint }) => `${label} (${hint})`).join('\n'))
         return answer(message, initial)

@@ -76,12 +76,15 @@ export class Dialogue {
     this.#terminal = terminal
     this.#prompts = prompts
     this.#unusedOptions = { ...options }
-    this.options = new Proxy(options, {
-      get: (target, option) => {
-        this.#readOptions.add(option)
-        return Reflect.get(target, option)
+    this.options = new Proxy(
+      { ...options },
+      {
+        get: (target, option) => {
+          this.#readOptions.add(option)
+          return Reflect.get(target, option)
+        },
       },
-    })
+    )
   }
 
   /** Returns the flags that have neither answered a question nor been read, without their values. */
@@ -94,6 +97,12 @@ export class Dialogue {
   /** Returns a dialogue that ignores the options. */
   withoutOptions(): Dialogue {
     return new Dialogue(this.#terminal, {}, this.#prompts)
+  }
+
+  /** Goes on as if these options had been passed. */
+  addOptions(options: SetupOptions): void {
+    Object.assign(this.options, options)
+    Object.assign(this.#unusedOptions, options)
   }
 
   get canPrompt(): boolean {

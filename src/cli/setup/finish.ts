@@ -1,6 +1,7 @@
 import { addUser, setPassword } from '../../app/access/manage-accounts.ts'
 import { diffLines } from '../../app/setup/draft.ts'
 import { removePendingToken } from '../../app/setup/pending-token.ts'
+import { markFirstSetupFinished } from '../../app/setup/unfinished-first-setup.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import { findConfigurationRisks } from '../../config/risks/risks.ts'
 import { decodeConfigurationFile } from '../../config/text-encoding.ts'
@@ -105,6 +106,7 @@ export async function saveChanges(session: SetupSession, saveOptions: SaveOption
   )
   if (writeResult.exit !== 'ok') return { exit: writeResult.exit, isApplied: false, isRunning: false }
   removePendingToken(installation, session.configuration())
+  if (session.configuration().mode === 'act') markFirstSetupFinished(installation)
   for (const revoke of revocations) await revoke()
   const isOldTokenGone = await retireReplacedTokens(session, writeResult.usesOldConfiguration === true)
   await passSettingsToNodes(session, saveOptions.previousConfiguration)

@@ -1,4 +1,9 @@
 import { findInstallation } from '../../app/setup/installation.ts'
+import {
+  isFirstSetupUnfinished,
+  markFirstSetupFinished,
+  markFirstSetupUnfinished,
+} from '../../app/setup/unfinished-first-setup.ts'
 import type { ExitStatus } from '../exit-codes.ts'
 import { turnOffDryRun } from './act-mode.ts'
 import { askAboutApplications, warnOfUnanswered } from './application-answers.ts'
@@ -11,6 +16,7 @@ import {
   type SaveOptions,
   saveChanges,
 } from './finish.ts'
+import { checkAllPrivileges } from './privileges.ts'
 import { requireRunningWatchdog, showInitialStatus, waitForFirstRound } from './running-watchdog.ts'
 import { SetupSession } from './session.ts'
 
@@ -22,8 +28,10 @@ export function mayAskRunningWatchdog({ dialogue, options }: SetupSession): bool
 /** Saves the first configuration, and goes on with the questions that need a running watchdog. */
 export async function finishFirstSetup(session: SetupSession, options: FinishOptions): Promise<ExitStatus> {
   const { exit, isApplied, isRunning } = await saveChanges(session, options)
+  if (session.installation.isWritten) markFirstSetupUnfinished(session.installation)
   if (!isApplied) return exit
   if (!isRunning) {
+    markFirstSetupFinished(session.installation)
     session.suggestedCommands.set('setup act', 'asks the last questions, once the watchdog runs')
     await printEnding(session, options, isRunning)
     return exit
@@ -35,6 +43,26 @@ export async function finishFirstSetup(session: SetupSession, options: FinishOpt
   }
   const lastExit = await askLastQuestions(reopenSession(session), options.runUninterrupted)
   return exit === 'ok' ? lastExit : exit
+}
+
+/** Reports whether the first setup was left between its first save and its last question. */
+export function isInterrupted(session: SetupSession): boolean {
+  return session.configuration().mode !== 'act' && isFirstSetupUnfinished(session.installation)
+}
+
+/** Does what an interrupted first setup may have left out: the grant of privileges, the start and the last questions. */
+export function resumeFirstSetup(
+  session: SetupSession,
+  runUninterrupted: SaveOptions['runUninterrupted'],
+): Promise<ExitStatus> {
+  session.dialogue.print(
+    'plain',
+    'The first setup was interrupted, and goes on with its last questions. After those, setup lets you change any setting.',
+  )
+  checkAllPrivileges(session)
+  const previousConfiguration = session.configuration()
+  const display = { showPageUrl: true, showStatus: false }
+  return finishFirstSetup(session, { previousConfiguration, confirmByDefault: true, ...display, runUninterrupted })
 }
 
 /** A session saves once, so a further change needs one that begins with the saved file. */
@@ -60,6 +88,7 @@ export async function askLastQuestions(
   try {
     await askAboutApplications(session)
     if (powerDevices.length > 0 || ups !== undefined) {
+      markFirstSetupFinished(session.installation)
       printOutcome(session, mode)
       await showInitialStatus(session, ups !== undefined)
       return 'ok'
@@ -73,6 +102,7 @@ export async function askLastQuestions(
   } catch (error) {
     const hasOwnerLeft = error instanceof SetupAbortedError && (error.exit === 'no' || error.exit === 'interrupted')
     if (!hasOwnerLeft) throw error
+    if (error.exit === 'no') markFirstSetupFinished(session.installation)
     await warnOfUnanswered(session)
     printOutcome(session, mode)
     return error.exit === 'no' ? 'ok' : error.exit

@@ -91,8 +91,11 @@ function isNode(session: SetupSession, { node, cluster }: HostConfiguration): bo
 }
 
 /** The loaded hosts include the probes under `deadman`, which have no entry to remove. */
-const listDevices = (session: SetupSession) =>
+export const listDevices = (session: SetupSession) =>
   session.configuration().hosts.filter((host) => !isNode(session, host) && indexOfHost(session, host.name) >= 0)
+
+export const listNodes = (session: SetupSession) =>
+  session.configuration().hosts.filter((host) => isNode(session, host))
 
 const indexOfHost = ({ draft }: SetupSession, name: string) =>
   draft.entries(['hosts']).findIndex((host) => String(host.name).toLowerCase() === name.toLowerCase())

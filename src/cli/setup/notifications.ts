@@ -40,6 +40,17 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
   const added = await addChannel(session, isOptional)
   const hasFirstChannel = channels.length === 0 && session.configuration().alerting.channels.length > 0
   if (hasFirstChannel) explainProposals(session, earlier)
+  await askForHeartbeat(session)
+  if (added.name === undefined) {
+    await offerTestRing(session, channelNames)
+    for (const name of channelNames) await offerButtons(session, name)
+  }
+  if (channels.length > 0) await offerRingingWhenNeeded(session)
+  await chooseQuietHours(session)
+}
+
+export async function askForHeartbeat(session: SetupSession): Promise<void> {
+  const { dialogue } = session
   if (dialogue.canPrompt && !dialogue.has('heartbeatFile')) {
     const loneNode = findLoneNode(session)
     const danger =
@@ -49,12 +60,6 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
     dialogue.print('plain', `${danger} Healthchecks.io has a free plan. Uptime Kuma works if it runs at another site.`)
   }
   await session.attempt(() => addHeartbeat(session))
-  if (added.name === undefined) {
-    await offerTestRing(session, channelNames)
-    for (const name of channelNames) await offerButtons(session, name)
-  }
-  if (channels.length > 0) await offerRingingWhenNeeded(session)
-  await chooseQuietHours(session)
 }
 
 /** Explains the settings that have come with the first channel. */
@@ -81,16 +86,25 @@ export function applyRingOption({ draft }: SetupSession, ring: string): void {
 
 /** Only an answer changes how an existing site rings. A refusal is written too, so that the offer is not repeated. */
 async function offerRingingWhenNeeded(session: SetupSession): Promise<void> {
+  if (session.dialogue.isAttended && session.draft.get(RING_PATH) === undefined) await askWhenToRing(session)
+}
+
+export async function askWhenToRing(session: SetupSession): Promise<void> {
   const { dialogue, draft } = session
-  if (!dialogue.isAttended || draft.get(RING_PATH) !== undefined) return
+  const before = draft.get(RING_PATH)
+  const conditions = 'if nothing will repair it, if it lasts 15 minutes, or if it keeps coming back'
   dialogue.print(
     'plain',
-    'Every critical alert rings now, even if the failure is repaired without you. The watchdog can report such a failure quietly, and ring if nothing will repair it, if it lasts 15 minutes, or if it keeps coming back.',
+    before === 'when-needed'
+      ? `A failure now rings only ${conditions}. If you say no, every critical alert rings, even if the failure is repaired without you.`
+      : `Every critical alert rings now, even if the failure is repaired without you. The watchdog can report such a failure quietly, and ring ${conditions}.`,
   )
-  const isAccepted = await dialogue.confirm('Ring only when you are needed?', true)
-  draft.set(RING_PATH, isAccepted ? 'when-needed' : 'critical')
+  const ring = (await dialogue.confirm('Ring only when you are needed?', before !== 'critical'))
+    ? 'when-needed'
+    : 'critical'
+  draft.set(RING_PATH, ring)
   // On ntfy, rings now have another priority than those that were tested so far.
-  if (isAccepted) suggestRingingLater(session)
+  if (ring !== (before ?? 'critical')) suggestRingingLater(session)
 }
 
 /** Adds and tests a channel or heartbeat, and only then removes the one that it replaces. */

@@ -60,6 +60,11 @@ export async function reconcilePrivileges(
   return revocations
 }
 
+/** Has the privileges of every cluster checked before saving, even if its features have not changed. */
+export function checkAllPrivileges(session: SetupSession): void {
+  for (const { cluster } of session.configuration().proxmox) session.visitedClusters.add(cluster)
+}
+
 function listClustersToReconcile(session: SetupSession, before: Configuration): ConfiguredCluster[] {
   return configuredClusters(session.configuration()).filter(({ settings: { cluster: name }, features }) => {
     const previous = configuredClusters(before).find(({ settings }) => settings.cluster === name)

@@ -13,7 +13,7 @@ import type { Path } from '../../config/path.ts'
 import { entryName } from '../../config/values.ts'
 import { formatCount, formatList } from '../../core/format.ts'
 import { type ConnectedCluster, synchronizeNodes } from './cluster-nodes.ts'
-import { SetupAbortedError, StepSkippedError, splitList } from './dialogue.ts'
+import { type Choice, SetupAbortedError, StepSkippedError, splitList } from './dialogue.ts'
 import { followReportedMoves, offerEndpointAddresses, recognizeNode } from './moved-node.ts'
 import type { ConfirmedNode } from './proxmox-login.ts'
 import { findConfiguredCluster, obtainAccess } from './proxmox-token.ts'
@@ -21,13 +21,17 @@ import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
 const VERSION_REQUEST = { method: 'GET', path: '/version' } as const
 
-const REPAIR_CHOICES = [
+/** A choice that turns a key of the configuration on or off. */
+type Switch = Choice & { readonly path: Path }
+
+const WHICH_APPLY = 'Which of these apply? (Space to select, Enter to continue)'
+const CLUSTER_SWITCHES: readonly Switch[] = [
   { value: 'guests.restart', label: 'Restart guests after a failure', hint: 'includes the next choice' },
   { value: 'guests.startMissed', label: 'Start guests that failed to start with their node' },
   { value: 'guests.recover', label: 'Reset VMs that hang or panic', hint: 'their unsaved data is lost' },
   { value: 'applications.discover', label: 'Find and watch applications', hint: 'tries the guests’ common web ports' },
   { value: 'recovery.startFailedServices', label: 'Start Proxmox services that have failed' },
-]
+].map((choice) => ({ ...choice, path: choice.value.split('.') }))
 
 /** Connects to a new cluster, or updates the node lists of the clusters that are already configured. */
 export async function setUpProxmox(session: SetupSession): Promise<void> {
@@ -194,10 +198,8 @@ function findHostIndex({ draft }: SetupSession, flag: string, host: string): num
  * offers these and the other repairs of guests.
  */
 export async function chooseClusterOptions(session: SetupSession, mayAsk: boolean): Promise<void> {
-  const { dialogue, draft, options } = session
-  const machines = ['hosts', 'pbs'].flatMap((section) =>
-    draft.entries([section]).map(({ name }, index) => ({ name: String(name), path: [section, index, 'mayBeOff'] })),
-  )
+  const { dialogue, options } = session
+  const machines = listMachines(session)
   const findPaths = (flag: string, name: string) => {
     const paths = machines.flatMap((machine) => (machine.name === name ? [machine.path] : []))
     if (paths.length > 0) return paths
@@ -206,12 +208,11 @@ export async function chooseClusterOptions(session: SetupSession, mayAsk: boolea
       `${flag} ${name}: expected one of ${formatList(machines.map((machine) => machine.name))}.`,
     )
   }
-  const set = (path: Path, isOn: boolean) => (isOn || draft.get(path) === true) && draft.set(path, isOn)
   for (const host of splitList(options.mayBeOff ?? ''))
-    for (const path of findPaths('--may-be-off', host)) set(path, true)
+    for (const path of findPaths('--may-be-off', host)) setSwitch(session, path, true)
   for (const host of splitList(options.alwaysOn ?? ''))
-    for (const path of findPaths('--always-on', host)) set(path, false)
-  if (options.startMissed !== undefined) set(['guests', 'startMissed'], options.startMissed)
+    for (const path of findPaths('--always-on', host)) setSwitch(session, path, false)
+  if (options.startMissed !== undefined) setSwitch(session, ['guests', 'startMissed'], options.startMissed)
   const isAnswered = dialogue.hasAnyOption(
     'yes',
     'mayBeOff',
@@ -224,19 +225,42 @@ export async function chooseClusterOptions(session: SetupSession, mayAsk: boolea
     'agentPrivileges',
   )
   if (!mayAsk || isAnswered || !dialogue.canPrompt || session.visitedClusters.size === 0) return
-  const choices = [
-    ...REPAIR_CHOICES.map((choice) => ({ ...choice, path: choice.value.split('.') })),
-    ...machines.map(({ name, path }) => ({
-      value: path[0] === 'pbs' ? `pbs.${name}` : name,
-      path,
-      label: `${path[0] === 'pbs' ? 'Backup Server ' : ''}${name} is often off on purpose`,
-      hint: 'no alert while it is off',
-    })),
-  ]
-  const initialValue = choices.filter(({ path }) => draft.get(path) === true).map(({ value }) => value)
-  const message = 'Which of these apply? (Space to select, Enter to continue)'
-  const selected = await dialogue.multiselect(message, choices, { initialValue })
-  for (const { value, path } of choices) set(path, selected.includes(value))
+  await askAboutSwitches(session, WHICH_APPLY, [...CLUSTER_SWITCHES, ...listOftenOffSwitches(session)])
+}
+
+export function askAboutRepairs(session: SetupSession): Promise<void> {
+  const repairs = CLUSTER_SWITCHES.filter(({ path }) => path[0] !== 'applications')
+  return askAboutSwitches(session, 'What should the watchdog repair?', repairs)
+}
+
+export function askWhichAreOftenOff(session: SetupSession): Promise<void> {
+  return askAboutSwitches(session, WHICH_APPLY, listOftenOffSwitches(session))
+}
+
+function listMachines({ draft }: SetupSession) {
+  return ['hosts', 'pbs'].flatMap((section) =>
+    draft.entries([section]).map(({ name }, index) => ({ name: String(name), path: [section, index, 'mayBeOff'] })),
+  )
+}
+
+function listOftenOffSwitches(session: SetupSession): Switch[] {
+  return listMachines(session).map(({ name, path }) => ({
+    value: path[0] === 'pbs' ? `pbs.${name}` : name,
+    path,
+    label: `${path[0] === 'pbs' ? 'Backup Server ' : ''}${name} is often off on purpose`,
+    hint: 'no alert while it is off',
+  }))
+}
+
+async function askAboutSwitches(session: SetupSession, message: string, switches: readonly Switch[]): Promise<void> {
+  const initialValue = switches.filter(({ path }) => session.draft.get(path) === true).map(({ value }) => value)
+  const selected = await session.dialogue.multiselect(message, switches, { initialValue })
+  for (const { value, path } of switches) setSwitch(session, path, selected.includes(value))
+}
+
+/** A key that is missing and stays off is not written. */
+function setSwitch({ draft }: SetupSession, path: Path, isOn: boolean): void {
+  if (isOn || draft.get(path) === true) draft.set(path, isOn)
 }
 
 export function markLocalHost(session: SetupSession, host: string): void {

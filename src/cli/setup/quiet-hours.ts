@@ -23,6 +23,11 @@ export async function chooseQuietHours(session: SetupSession): Promise<void> {
   dialogue.print('good', `Quiet hours last ${describeLength(hours)}, from ${hours.from} to ${hours.to} in ${zone}.`)
 }
 
+export function describeQuietHours(session: SetupSession): string {
+  const hours = readHours(session)
+  return hours === undefined ? NONE : `${hours.from}-${hours.to} ${hours.timeZone ?? ''}`.trimEnd()
+}
+
 function describeEffect(session: SetupSession): string {
   const held = 'Quiet hours hold back warnings, such as a failed backup, and notices until they end.'
   const effect =

@@ -10,6 +10,8 @@ import { listLocalNetworks } from '../discover-network.ts'
 import { type ExitStatus, exitCode } from '../exit-codes.ts'
 import { Dialogue, type Prompts, SetupAbortedError, splitList } from './dialogue.ts'
 import type { FinishOptions } from './finish.ts'
+import { isInterrupted, resumeFirstSetup } from './first-evening.ts'
+import { hasNoOptions, runMenu } from './menu/menu.ts'
 import { resolveStepName, SETUP_STEPS, type SetupOptions, type SetupStep, type StepArgument } from './options.ts'
 import { type SetupEnvironment, SetupSession } from './session.ts'
 import { REMOVERS, STEP_DEFINITIONS, STEPS_ON_REQUEST } from './steps.ts'
@@ -88,12 +90,11 @@ export async function runSetup(
     const steps = SETUP_STEPS.filter(
       (step) => (onlyStep ? step === onlyStep : isIncluded(step)) && !skippedSteps.includes(step),
     )
-    const exit = await runWizard(
-      new SetupSession(cli, dialogue.options, dialogue, installation, surroundings),
-      steps,
-      onlyStep,
-      uninterrupted,
-    )
+    const session = new SetupSession(cli, dialogue.options, dialogue, installation, surroundings)
+    dialogue.print('title', 'proxmox-watchdog setup')
+    if (onlyStep === undefined && hasNoOptions(options) && dialogue.canPrompt && installation.original !== undefined)
+      return await (isInterrupted(session) ? resumeFirstSetup : runMenu)(session, uninterrupted)
+    const exit = await runWizard(session, steps, onlyStep, uninterrupted)
     warnOfUnusedOptions(cli, dialogue)
     return exit
   } catch (error) {

@@ -16,6 +16,14 @@ type Subject = Partial<Record<(typeof SELECTORS)[number] | 'name', unknown>>
 const formatSubject = (subject: Subject) =>
   SELECTORS.flatMap((key) => (subject[key] === undefined ? [] : `${key}=${subject[key]}`)).join(',') || 'all'
 
+/** Counts the limits that the owner has set, for everything or for one subject. */
+export function countOwnLimits({ draft }: SetupSession): number {
+  const keys = collectDeclarations(ALL_CHECKS, (check) => check.thresholds).map(({ key }) => key)
+  const forAll = keys.filter((key) => draft.get(['thresholds', key]) !== undefined)
+  const forOne = draft.entries(OVERRIDES).flatMap((entry) => keys.filter((key) => entry[key] !== undefined))
+  return forAll.length + forOne.length
+}
+
 /** Changes one limit, for everything or for one subject. */
 export async function setUpThresholds(session: SetupSession): Promise<void> {
   const { dialogue, draft } = session

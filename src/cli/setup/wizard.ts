@@ -30,7 +30,6 @@ export async function runWizard(
   runUninterrupted: FinishOptions['runUninterrupted'],
 ): Promise<ExitStatus> {
   const { dialogue, draft, installation, options } = session
-  dialogue.print('title', 'proxmox-watchdog setup')
   const previousConfiguration = session.configuration()
   if (options.ring !== undefined) applyRingOption(session, options.ring)
   if (options.afterGrant === true) {

@@ -13,9 +13,15 @@ import { confirmFirstRing, findRingAdvice, sendTestMessage } from './test-messag
 type TestResult = SetupResult<{ name?: string }> & { readonly unencryptedAddress?: string }
 type Attempt = { readonly answer: ChannelAnswer; readonly result: TestResult }
 
+type AddOptions = { readonly offersButtons?: boolean; readonly ntfyServer?: string }
+
 /** Asks for a channel until one passes its test. Returns no name if the owner adds none. */
-export async function addChannel(session: SetupSession, isOptional: boolean): Promise<{ readonly name?: string }> {
-  const form = new ChannelForm(session.dialogue)
+export async function addChannel(
+  session: SetupSession,
+  isOptional: boolean,
+  { offersButtons = true, ntfyServer }: AddOptions = {},
+): Promise<{ readonly name?: string }> {
+  const form = new ChannelForm(session.dialogue, { ntfyServer })
   let previous: Attempt | undefined
   if (session.dialogue.isAttended)
     session.dialogue.print('plain', 'A new channel is tested with a ring, so set your phone as you do at night.')
@@ -26,7 +32,7 @@ export async function addChannel(session: SetupSession, isOptional: boolean): Pr
     previous = { answer, result }
     return result
   })
-  if (added.name !== undefined && !form.isBotShared) await offerButtons(session, added.name)
+  if (offersButtons && added.name !== undefined && !form.isBotShared) await offerButtons(session, added.name)
   return added
 }
 

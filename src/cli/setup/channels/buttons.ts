@@ -1,4 +1,5 @@
 import { findButtonProblem, inspectButtons, resolveChannel } from '../../../app/alerting/create-channels.ts'
+import type { ChannelConfiguration } from '../../../config/alerting.ts'
 import { URL_CHANNEL_TYPE } from '../../../config/schema/channels.ts'
 import type { Secret } from '../../../config/secret.ts'
 import type { ButtonMode } from '../../../core/alerts/policy.ts'
@@ -29,13 +30,22 @@ const MODE_CHOICES = [
   },
 ] as const
 
+export function canHaveButtons(channel: ChannelConfiguration): boolean {
+  const resolved = resolveChannel(channel)
+  return resolved.ok && resolved.driver.findButtonProblem !== undefined
+}
+
+export function describeButtons({ buttons }: ChannelConfiguration): string {
+  return (MODE_CHOICES.find(({ value }) => value === buttons) ?? MODE_CHOICES[0]).label.toLowerCase()
+}
+
 /** Offers buttons if the channel's service has them. The channel is changed only if a test press arrives. */
 export async function offerButtons(session: SetupSession, name: string): Promise<void> {
   const { dialogue, draft } = session
   const channel = getChannel(session, name)
   const resolved = resolveChannel(channel)
   const index = draft.entries(['channels']).findIndex((entry) => entry.name === name)
-  if (!dialogue.isAttended || index < 0 || !resolved.ok || resolved.driver.findButtonProblem === undefined) return
+  if (!dialogue.isAttended || index < 0 || !resolved.ok || !canHaveButtons(channel)) return
   const { driver, settings } = resolved
   dialogue.print(
     'plain',

@@ -25,18 +25,24 @@ export type ChannelAnswer = {
   readonly type?: WebService
 }
 
+type KnownServers = {
+  readonly telegramApiUrl?: string
+  /** An address on this server is taken for an ntfy topic. */
+  readonly ntfyServer?: string
+}
+
 /** Asks for a channel, and keeps the answers so that they can be corrected. */
 export class ChannelForm {
   /** Set if the owner has said that another program reads the Telegram bot's updates. */
   isBotShared = false
   readonly #dialogue: Dialogue
-  readonly #telegramApiUrl: string | undefined
+  readonly #servers: KnownServers
   readonly #answersByQuestion = new Map<string, string>()
   #otherChannel: OtherChannel | undefined
   #service: WebService | undefined
 
-  constructor(dialogue: Dialogue, telegramApiUrl?: string) {
-    this.#telegramApiUrl = telegramApiUrl
+  constructor(dialogue: Dialogue, servers: KnownServers = {}) {
+    this.#servers = servers
     this.#dialogue = dialogue
   }
 
@@ -67,7 +73,10 @@ export class ChannelForm {
     const address = /^[\w.-]+(?::\d+)?\//.test(text) ? `https://${text}` : text
     const url = URL.parse(address)
     if (url === null || !/^https?:$/.test(url.protocol)) return { address }
-    const guessedType = this.#dialogue.has('channelType') ? undefined : guessChannelType(url)
+    const isOnNtfyServer =
+      url.origin + url.pathname.replace(/\/[\w-]+\/?$/, '') === this.#servers.ntfyServer?.replace(/\/$/, '')
+    const likelyType = guessChannelType(url) ?? (isOnNtfyServer ? 'ntfy' : undefined)
+    const guessedType = this.#dialogue.has('channelType') ? undefined : likelyType
     const question = { option: 'channelType', initialValue: this.#service } as const
     this.#service =
       guessedType ?? (await this.#dialogue.select('Which service is at this address?', WEB_SERVICES, question))
@@ -105,7 +114,7 @@ export class ChannelForm {
     this.isBotShared = !(await this.#dialogue.confirm(question, !this.isBotShared))
     const found = this.isBotShared
       ? undefined
-      : await findTelegramChat(this.#dialogue, { token, apiUrl: this.#telegramApiUrl })
+      : await findTelegramChat(this.#dialogue, { token, apiUrl: this.#servers.telegramApiUrl })
     if (found === undefined)
       this.#dialogue.print(
         'plain',
