@@ -68,3 +68,34 @@ describe('loadConfiguration', () => {
     ).toContain('file-writable')
   })
 })
+
+describe('plain words', () => {
+  const readChannel = (keys: string) => {
+    const text = `hosts: [{ name: pve1, address: 192.0.2.10 }]
+channels: [{ name: family, type: telegram, token: { env: BOT }, ${keys} }]`
+    const loaded = loadConfiguration({ file: 'config.yaml', text, env: {} })
+    return loaded.ok ? loaded.configuration.alerting.channels[0] : 'refused'
+  }
+
+  it.each(['none', 'None', 'false', 'off', 'no'])('`buttons: %s` turns the buttons off', (word) => {
+    expect(readChannel(`chats: 1, buttons: ${word}`)).toEqual({ ...readChannel('chats: 1'), type: 'telegram' })
+  })
+
+  it('`buttons: true` is refused, because it does not say which buttons are meant', () => {
+    expect(readChannel('chats: 1, buttons: true')).toBe('refused')
+  })
+
+  it('Telegram’s users and chats can be separated by commas, but each must be valid', () => {
+    expect(readChannel('chats: "-100123,@my_alerts", users: "111, 222"')).toMatchObject({
+      settings: { chats: ['-100123', '@my_alerts'], users: ['111', '222'] },
+    })
+    expect(readChannel('chats: 1, users: "111, anna"')).toBe('refused')
+  })
+
+  it('`node: None` marks a host that is not a node', () => {
+    const text = 'hosts: [{ name: nas, address: 192.0.2.20, node: None }]'
+    expect(loadConfiguration({ file: 'config.yaml', text, env: {} })).toMatchObject({
+      configuration: { hosts: [{ node: 'none' }] },
+    })
+  })
+})

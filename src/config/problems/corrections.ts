@@ -25,6 +25,8 @@ type Correction = { readonly path: Path; readonly value: unknown }
 function correctionsForIssue(issue: Issue, base: Path, data: unknown): Correction[] {
   const path = [...base, ...(issue.path as Path)]
   const rawValue = valueAt(data, path)
+  const channelValue = path[0] === 'channels' ? correctChannelValue(path.at(-1), rawValue) : undefined
+  if (channelValue !== undefined) return [{ path, value: channelValue }]
   if (issue.code === 'invalid_union' && !('discriminator' in issue)) {
     const found = issue.errors.map((memberIssues) =>
       memberIssues.flatMap((nestedIssue) => correctionsForIssue(nestedIssue, path, data)),
@@ -35,6 +37,13 @@ function correctionsForIssue(issue: Issue, base: Path, data: unknown): Correctio
   // Outlet names come from the device and may contain any character, so they are only trimmed.
   const value = path.at(-1) === 'outlet' ? rawValue.trim() : correctedValue(rawValue, issue)
   return value === undefined || value === rawValue ? [] : [{ path, value }]
+}
+
+/** Reads `buttons: off` as `none`, and Telegram's IDs with commas between them, as its URL form has them, as a list. */
+function correctChannelValue(key: Path[number] | undefined, value: unknown): unknown {
+  if (key === 'buttons') return normalizeBooleanWord(String(value)) === 'false' ? 'none' : undefined
+  const isList = (key === 'users' || key === 'chats') && typeof value === 'string' && value.includes(',')
+  return isList ? value.split(',').map(normalizeWord) : undefined
 }
 
 function correctedValue(rawValue: string, issue: Issue): unknown {

@@ -30,10 +30,11 @@ const commonKeys = () => ({
 
 const buttonsKey = () =>
   z
-    .enum(['acknowledge', 'repair'])
+    .enum(['none', 'acknowledge', 'repair'])
+    .transform((mode) => (mode === 'none' ? undefined : mode))
     .optional()
     .describe(
-      'The buttons under a ring on ntfy or Telegram. `acknowledge` can end its reminders or cancel a restart. `repair` can also start, resume, restart or reset the guest that has failed, and requires VM.PowerMgmt. Default: none.',
+      'The buttons under a ring on ntfy or Telegram. `acknowledge` can end its reminders or cancel a restart. `repair` can also start, resume, restart or reset the guest that has failed, and requires VM.PowerMgmt. Default: `none`.',
     )
 
 const sendsKey = () =>

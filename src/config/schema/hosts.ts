@@ -37,6 +37,7 @@ export function hostSchema(probes: Registries['probes']) {
         'The cluster that the host belongs to. If too many hosts of one cluster stop responding at once, the watchdog assumes a common cause and does not power-cycle them right away.',
       ),
     node: entryName()
+      .overwrite((node) => (node.toLowerCase() === NOT_A_NODE ? NOT_A_NODE : node))
       .optional()
       .describe(
         'The host’s node name in Proxmox, or `none` if the host is not a Proxmox node. Needed only if the node cannot be identified by the host’s name or address.',
