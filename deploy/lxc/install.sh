@@ -226,8 +226,10 @@ fi
 #
 # In a terminal, `pct exec` gives the command a terminal of its own, and hangs that up as soon as nothing holds it open.
 # A command that closes its output before it exits would then die of SIGHUP at random, so a shell holds it open.
+#
+# FROM_INSTALL_SH keeps the package from telling the owner to run `setup`, which this script does.
 attach() {
-  pct exec "$id" -- env LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive sh -c '"$@"; exit' sh "$@"
+  pct exec "$id" -- env LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive FROM_INSTALL_SH=1 sh -c '"$@"; exit' sh "$@"
 }
 
 # Runs a command in the container without input. Ctrl-C reaches only the command's terminal, so it is passed on.
@@ -590,13 +592,17 @@ fi
 
 # --- Choose the node ---
 
-cat <<'END'
+if [[ $nodes == *$'\n'* ]]; then
+  cat <<'END'
 A watchdog in a container cannot power-cycle the node that hosts it, and it goes
 down with that node. A machine outside the cluster is best. Otherwise, choose
 the node that you need least.
 END
+else
+  say "The watchdog will run in a container on $node, and goes down with that node. An external heartbeat, which you can add during this installation, tells you if that happens."
+  carrier=${carrier:-$node}
+fi
 wrong_node() { among "$1" "$nodes" || echo "Unknown node $1. Choose one of: ${nodes//$'\n'/, }."; }
-[[ $nodes == *$'\n'* ]] || carrier=${carrier:-$node}
 ask carrier "Node to host it (${nodes//$'\n'/, })" "$node" wrong_node
 [[ $carrier == "$node" ]] ||
   die "This is $node, and the script can only create a container on the node where it runs. Copy this script and the package to $carrier and run it there."

@@ -157,6 +157,8 @@ describe.skipIf(reason)('the Debian package', () => {
 
   test('on a new machine the service waits for its configuration, and says to run setup', async () => {
     await debian.root(`rm -r /etc/systemd/system/${UNIT}.*`)
+    const byInstaller = await debian.root('FROM_INSTALL_SH=1 dpkg --install /packages/proxmox-watchdog_1.1_*.deb')
+    expect(byInstaller).toMatchObject({ code: 0, output: expect.not.stringContaining('no configuration') })
     const installed = await install('1.1')
     expect(installed).toMatchObject({ code: 0, output: expect.stringContaining('sudo proxmox-watchdog setup') })
     expect(await property('ActiveState')).toBe('inactive')

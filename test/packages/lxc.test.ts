@@ -234,7 +234,10 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
   test('on a single node with DHCP, the installer takes three answers, that about the node package included', async () => {
     have({ nodes: ['pve1'] })
     const { status, out, left } = await converse([], ['\n', 'n\n', '\n'], { from: script })
-    expect(out).toMatch(/IPv4 address.*Install it on pve1.*Continue or change.*installation is complete/s)
+    expect(out).not.toContain('need least')
+    expect(out).toMatch(
+      /goes down with that\s+node.*IPv4 address.*Install it on pve1.*Continue or change.*installation is complete/s,
+    )
     expect({ status, left }).toEqual({ status: 0, left: [] })
   })
 
