@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
 import { renderSettingsFile } from '../../src/app/node-package/settings-file.ts'
 import { packageChecksums } from '../../src/clients/ssh/node-package/deb.ts'
+import { showsPackagePurge } from '../../src/core/cluster/node-reports.ts'
 import { node as fakeNode } from './lxc/fake-node.ts'
 import { NAME, noHost, PveHost } from './node/pve-host.ts'
 
@@ -67,7 +68,10 @@ describe.skipIf(noHost)('the installer in a clone, on a node with real dpkg and 
   })
 
   test('removing the package undoes the repairs', async () => {
+    const isPurged = async () => showsPackagePurge((await node.must('journalctl --sync; journalctl')).split('\n'))
+    expect(await isPurged()).toBe(false)
     await node.must(`apt-get purge -qy ${NAME}`)
+    expect(await isPurged()).toBe(true)
     expect(
       await node.must(
         `cat /proc/sys/kernel/panic; find /etc /usr/lib /var/lib/${NAME} -name '*${NAME}*' 2>/dev/null || true`,

@@ -9,6 +9,7 @@ import { asBoolean, asRow, asRows, asText, maybeNumber, maybeText, type Row } fr
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 
 const ACCOUNT_COMMENT = 'proxmox-watchdog'
+const DEFAULT_USER = 'watchdog@pve'
 const TOKEN_PATH = '/access/users/{userid}/token/{tokenid}'
 const WATCHDOG_ROLE_PATTERN = /^ProxmoxWatchdog(?:View|Nodes|Guests|Storages|Ha)$/
 
@@ -30,9 +31,48 @@ export async function readAccessState(admin: ApiCaller): Promise<Result<{ state:
   return { ok: true, state: { users, roles, acl } }
 }
 
-export function hasToken({ users }: AccessState, id: string): boolean {
-  const [user, name] = id.split('!')
-  return asRows(users.find(({ userid }) => userid === user)?.tokens)?.some(({ tokenid }) => tokenid === name) === true
+export function listTokenIds({ users }: AccessState, user: string): string[] {
+  const tokens = asRows(users.find(({ userid }) => userid === user)?.tokens) ?? []
+  return tokens.map(({ tokenid }) => `${user}!${asText(tokenid)}`)
+}
+
+export function hasToken(state: AccessState, id: string): boolean {
+  const [user = ''] = id.split('!')
+  return listTokenIds(state, user).includes(id)
+}
+
+/** What else can be removed from Proxmox together with the watchdog's token or login. */
+export type AccessRemoval = {
+  /** The user's other tokens. They are limited to the user's permissions, so the user keeps those. */
+  readonly otherTokens: readonly string[]
+  /** Whether the user was created for the watchdog. */
+  readonly isOwnUser: boolean
+  /** The user's ACL entries with the watchdog's roles, unless another token needs them. */
+  readonly entries: readonly { readonly path: string; readonly role: string }[]
+  /** The watchdog's roles that nobody has afterwards. */
+  readonly unusedRoles: readonly string[]
+}
+
+/** Returns undefined if `state` may be incomplete. Proxmox lists all users and ACL entries only with Sys.Audit. */
+export function planAccessRemoval(state: AccessState, id: string): AccessRemoval | undefined {
+  const [user = ''] = id.split('!')
+  const account = state.users.find(({ userid }) => userid === user)
+  if (account === undefined || state.acl.length === 0) return undefined
+  const otherTokens = listTokenIds(state, user).filter((token) => token !== id)
+  const isLeaving = (principal: unknown) => (principal === user ? otherTokens.length === 0 : principal === id)
+  const ownEntries = state.acl.filter(({ roleid }) => WATCHDOG_ROLE_PATTERN.test(asText(roleid)))
+  const { removed = [], kept = [] } = Object.groupBy(ownEntries, ({ ugid }) => (isLeaving(ugid) ? 'removed' : 'kept'))
+  return {
+    otherTokens,
+    isOwnUser: user === DEFAULT_USER || account.comment === ACCOUNT_COMMENT,
+    entries: removed
+      .filter(({ ugid }) => ugid === user)
+      .map(({ path, roleid }) => ({ path: asText(path), role: asText(roleid) })),
+    unusedRoles: state.roles
+      .map(({ roleid }) => asText(roleid))
+      .filter((role) => WATCHDOG_ROLE_PATTERN.test(role) && !kept.some(({ roleid }) => roleid === role))
+      .sort(),
+  }
 }
 
 /**

@@ -9,7 +9,7 @@ export function uninstallCheckCommand(cli: Cli): Command {
     )
     .addHelpText(
       'after',
-      '\nIf the watchdog is not running, this command checks its saved state and its records of the outlets that it turned off. It also lists the tokens and SSH keys that would stay valid, with the commands that revoke them.',
+      '\nIf the watchdog is not running, this command checks its saved state and its records of the outlets that it turned off. It also lists what would stay behind, with the commands that remove it: the node package, SSH keys, API tokens, and the user, permissions and roles in Proxmox.',
     )
     .action(async () => {
       const exit = await runUninstallCheck(cli)
@@ -22,10 +22,14 @@ async function showRemainingAccess(cli: Cli, exit: ExitStatus): Promise<void> {
   const loaded = (await import('../configuration.ts')).loadCliConfiguration(cli)
   const { listRemainingAccess } = await import('../remaining-access.ts')
   if (!loaded.ok && exit === 'ok')
-    cli.terminal.out('The configuration could not be read. docs/install.md says how to revoke its tokens and SSH keys.')
+    cli.terminal.out(
+      'The configuration could not be read. docs/setup.md#revoking-access says how to revoke its tokens and SSH keys.',
+    )
   const items = loaded.ok ? await listRemainingAccess(loaded.configuration) : []
   if (items.length === 0) return
-  cli.terminal.out('\nRemoving the watchdog leaves these behind. Keep those that another instance still uses.')
+  cli.terminal.out(
+    '\nRemoving the watchdog leaves these behind. Remove them in this order, but keep those that another instance still uses.',
+  )
   for (const item of items) cli.terminal.raw(`${item}\n`)
 }
 

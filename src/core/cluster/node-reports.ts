@@ -39,3 +39,13 @@ export function parseNodeReports(node: string, lines: readonly string[]): { code
   }
   return [...newest].map(([code, sentences]) => ({ code, sentence: Object.values(sentences).join(' ') }))
 }
+
+/** Reports whether the node package was purged after it was last installed. Its maintainer scripts log both. */
+export function showsPackagePurge(lines: readonly string[]): boolean {
+  const messages = lines.flatMap((text) => {
+    const line = text.includes(NODE_PACKAGE_NAME) ? parseJournalLine(text) : undefined
+    return line?.identifier === NODE_PACKAGE_NAME ? line.message : []
+  })
+  // Any later message comes from a package that has been installed again.
+  return messages.at(-1) === 'package: purged'
+}

@@ -35,7 +35,7 @@ export type TokenPolicy = {
 
 /** `expire` is in Unix seconds. A token never expires if it is 0 or missing. */
 type Token = { secret: string; privsep: boolean; expire?: number }
-type User = { readonly password?: string; readonly tokens: Map<string, Token> }
+type User = { readonly password?: string; readonly comment?: string; readonly tokens: Map<string, Token> }
 type AclEntry = { path: string; type: 'user' | 'token'; ugid: string; roleid: string; propagate: 0 | 1 }
 type Operation = {
   /** The names of the parameters. Optional ones end with `?`. */
@@ -123,8 +123,9 @@ export class AccessControl implements AccountDirectory {
         run: ({ full }, _version, caller) =>
           [...this.users]
             .filter(([userid]) => maySeeUser(caller, userid))
-            .map(([userid, { tokens }]) => ({
+            .map(([userid, { comment, tokens }]) => ({
               userid,
+              comment,
               enable: 1,
               expire: 0,
               ...(full === '1' ? { groups: '', tokens: tokens.size === 0 ? null : listTokens(tokens) } : {}),
@@ -133,9 +134,9 @@ export class AccessControl implements AccountDirectory {
       'POST users': {
         parameterNames: ['userid', 'comment?'],
         requiredPrivilege: modifyUsers,
-        run: ({ userid = '' }) => {
+        run: ({ userid = '', comment }) => {
           if (this.users.has(userid)) throw new PveHttpError(500, `create user failed: user '${userid}' already exists`)
-          this.users.set(userid, { tokens: new Map() })
+          this.users.set(userid, { comment, tokens: new Map() })
         },
       },
       'POST users {id} token {name}': {
@@ -188,7 +189,11 @@ export class AccessControl implements AccountDirectory {
           ])
         },
       },
-      'GET acl': { parameterNames: [], run: () => this.#listValidAcl() },
+      'GET acl': {
+        parameterNames: [],
+        run: (_params, _version, caller) =>
+          hasPrivilege(caller, '/access', 'Sys.Audit', 'Permissions.Modify') ? this.#listValidAcl() : [],
+      },
       'PUT acl': {
         parameterNames: ['path', 'roles', 'users?', 'tokens?', 'propagate?', 'delete?'],
         requiredPrivilege: ['{path}', 'Permissions.Modify'],
