@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
 import { DiscordEmulator } from '../../src/lab/servers/channels/discord.ts'
 import { NtfyEmulator } from '../../src/lab/servers/channels/ntfy.ts'
-import { LAB_ROOT } from '../../src/lab/servers/index.ts'
+import { LAB_CREDENTIALS, LAB_ROOT } from '../../src/lab/servers/index.ts'
 import { openWithService } from './lone-node.ts'
 import { CANCEL, ENTER, type Exchange, SetupSite } from './site.ts'
 
@@ -13,6 +13,8 @@ const SOUNDED: Exchange = ['Did your phone sound', ENTER]
 const SKIP_SCAN: Exchange = ['Looking for applications', ENTER]
 const ACT = 'Allow the watchdog to take action'
 const RELOADED = 'The running watchdog has loaded the changes.'
+/** At 80 columns, clack wraps a longer label, because it counts the color codes of its margin. */
+const MAX_LABEL_LENGTH = 65
 const TOPIC = 'my-secret-topic'
 
 const countAnswers = (output: string) => output.match(/^\? /gm).length
@@ -73,12 +75,12 @@ test('the menu shows each present value within 80 columns, and no secret', async
     'Buttons on the phone': 'none',
     'When it rings': 'only when you are needed',
     'Quiet hours': '22:00-07:00 Europe/Berlin',
-    'What is repaired': 'failed guests and Proxmox services',
+    'What is repaired': 'guests and Proxmox services',
     'A router or NAS': 'none',
     'Proxmox and its nodes': 'pve1',
   })
   const labels = site.selections[0].map(({ label }) => label)
-  expect(labels.filter((label) => label.length > 75 || label.includes(TOPIC))).toEqual([])
+  expect(labels.filter((label) => label.length > MAX_LABEL_LENGTH || label.includes(TOPIC))).toEqual([])
 })
 
 test('another service, or another topic on the same server, replaces the channel in four answers', async () => {
@@ -116,6 +118,8 @@ test('the reset of hung VMs takes three answers', async () => {
   expect(output).toContain('their unsaved data is lost')
   expect(site.written()).toEqual({ ...before, guests: { restart: true, recover: true } })
   expect((await site.check()).ok).toBe(true)
+  await site.setup(undefined, {}, [[MENU, CANCEL]])
+  expect(readMenu(site)['What is repaired']).toBe('guests, hung VMs and Proxmox services')
 })
 
 test('an owner who replaces a channel with buttons is asked about buttons, or told that they are gone', async () => {
@@ -208,6 +212,17 @@ test('the menu replaces the API token as --replace-token does', async () => {
   )
   expect(readToken()).not.toBe(before)
   expect((await site.check()).ok).toBe(true)
+})
+
+test('a power device is changed and removed as by the options of its step', async () => {
+  const { site, change } = await openScripted()
+  const { address, ports } = site.lab.strip('strip')
+  const login = { username: LAB_CREDENTIALS.username, devicePasswordFile: site.secret(LAB_CREDENTIALS.password) }
+  await site.setup('power', { device: address, port: ports.klap, ...login, outlet: ['pve1=0'], yes: true })
+  const { output } = await change('A smart plug or BMC', pick(site, 'Also power-cycle'), SAVE)
+  expect([site.written().recovery.onWedged, output]).toEqual(['cycle', expect.stringContaining('unsaved data')])
+  await change('A smart plug or BMC', pick(site, 'Remove'), SAVE)
+  expect(site.written().powerDevices ?? []).toEqual([])
 })
 
 test('a site without Proxmox or a channel has no entries that could not work', async () => {

@@ -48,7 +48,7 @@ function describeRepairs(session: SetupSession): string | undefined {
   const [cluster] = proxmox
   if (cluster === undefined) return undefined
   const repairs = [
-    cluster.restart ? 'failed guests' : cluster.startMissed && 'failed starts',
+    cluster.restart ? 'guests' : cluster.startMissed && 'failed starts',
     cluster.recover && 'hung VMs',
     recovery.startFailedServices === true && 'Proxmox services',
   ].filter((repair) => repair !== false)
