@@ -5,7 +5,7 @@ import { SETUP_STEPS, type SetupOptions, type StepArgument } from '../setup/opti
 import { addDeviceOptions } from './discover.ts'
 
 const EPILOGUE = `
-Without options, setup asks for everything it needs. In a script, use the options to answer its questions. Secrets are read from files, or from standard input if the file is -.
+The first time, setup asks for everything it needs. After that, it begins with a menu of your settings, unless you name a step or pass an option. In a script, use the options to answer its questions. Secrets are read from files, or from standard input if the file is -.
 
 Examples:
   sudo proxmox-watchdog setup
