@@ -20,6 +20,27 @@ export function isLockInUse(guest: GuestModel, { tasks, sections }: ClusterModel
   return mayBeCopy || findGuestTask(running, guest.vmid, guest.node) !== undefined
 }
 
+/** Reports whether a guest has a lock that only a person will remove. A hibernated guest keeps its lock on purpose. */
+export function hasLeftoverLock(guest: GuestModel, model: ClusterModel): boolean {
+  return guest.lock !== undefined && guest.lock !== 'suspended' && !isLockInUse(guest, model)
+}
+
+export function formatUnlockCommand({ type, vmid }: GuestModel): string {
+  return `${type === 'lxc' ? 'pct' : 'qm'} unlock ${vmid}`
+}
+
+/** Says how to remove the leftover locks of these guests, if they have any. The sentence begins with a space. */
+export function adviseOnLocks(guests: readonly GuestModel[], model: ClusterModel): string {
+  const commands = guests.filter((guest) => hasLeftoverLock(guest, model)).map(formatUnlockCommand)
+  if (commands.length === 0) return ''
+  return ` If nothing is using the ${commands.length === 1 ? 'lock' : 'locks'}, run \`${commands.join(' && ')}\`.`
+}
+
+/** Names a guest's leftover lock, if it has one, and says how to remove it. The text begins with a space. */
+export function describeLeftoverLock(guest: GuestModel, model: ClusterModel): string {
+  return hasLeftoverLock(guest, model) ? ` The guest is locked (${guest.lock}).${adviseOnLocks([guest], model)}` : ''
+}
+
 /** Returns the task that explains why a guest is stopped. A backup can take all night, and locks each guest for its turn. */
 export function findOwnTask({ task, lock, vmid, node }: GuestModel, { tasks }: ClusterModel): Task | undefined {
   if (task?.type !== 'vzdump' || lock !== undefined) return task

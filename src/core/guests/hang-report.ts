@@ -4,7 +4,7 @@ import type { AlertFacts } from '../alert-catalog/built-in-types.ts'
 import { toRecordKey } from '../alert-catalog/names.ts'
 import { findExplainingTask } from '../assessment/assess.ts'
 import type { GuestAssessment } from '../assessment/types.ts'
-import { isLockInUse } from '../cluster/guest-locks.ts'
+import { formatUnlockCommand, hasLeftoverLock, isLockInUse } from '../cluster/guest-locks.ts'
 import { shouldRun } from '../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { describeInactiveStorage } from '../cluster/storage-problems.ts'
@@ -129,9 +129,9 @@ export function adviseOnReset(
   monitor: GuestMonitorState,
   blocker = findClusterResetBlocker(guest, model),
 ): string {
-  const { vmid, node, lock } = guest
+  const { vmid, node } = guest
   const button = blocker === undefined ? 'close any console and press “Reset VM” in the watchdog’s web UI, or ' : ''
-  const unlock = lock === undefined || isLockInUse(guest, model) ? '' : `qm unlock ${vmid} && `
+  const unlock = hasLeftoverLock(guest, model) ? `${formatUnlockCommand(guest)} && ` : ''
   const resume = isHalted(monitor) ? ` && qm resume ${vmid}` : ''
   return `If it stays hung, ${button}run \`${unlock}qm reset ${vmid}${resume}\` on ${node}.`
 }

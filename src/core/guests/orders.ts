@@ -1,4 +1,4 @@
-import { findOwnTask } from '../cluster/guest-locks.ts'
+import { adviseOnLocks, findOwnTask } from '../cluster/guest-locks.ts'
 import type { GuestRuns } from '../cluster/guest-runs.ts'
 import { isManagedByHa, shouldRun } from '../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
@@ -48,7 +48,8 @@ export function checkGuestOrder(
     return { code: 'wrong-state', sentence: describeWrongState(order, guest) }
   // A VM is also paused during a migration or a snapshot. Resuming it at that point could leave two instances running
   // on the same disk.
-  if (guest.lock !== undefined) return { code: 'locked', sentence: `${name} is locked (${guest.lock}).` }
+  if (guest.lock !== undefined)
+    return { code: 'locked', sentence: `${name} is locked (${guest.lock}).${adviseOnLocks([guest], model)}` }
   const task = findOwnTask(guest, model)
   if (task !== undefined)
     return { code: 'task', sentence: `A ${task.type} task is running for ${name}. Wait for it to finish.` }

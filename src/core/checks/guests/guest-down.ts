@@ -197,9 +197,7 @@ export function describeStoppedGuest(guest: GuestModel, context: ClusterContext)
   // The record has no kills of HA guests, and none from before the watchdog started.
   const wasKilled = context.open('PveGuestOomKilled').some(({ subject }) => subject === guest.id)
   const cause = wasKilled ? ' The OOM killer terminated it because memory ran out.' : recordedCause
-  const explanation = explainStillDown(guest, context)
-  const lockText = guest.lock === undefined ? '' : ` It is locked (${guest.lock}).`
-  return `${formatGuestName(guest)} is stopped on ${guest.node}, although ${reason}.${cause}${explanation.replace(lockText, '')}${lockText}`
+  return `${formatGuestName(guest)} is stopped on ${guest.node}, although ${reason}.${cause}${explainStillDown(guest, context)}`
 }
 
 /**

@@ -1,5 +1,6 @@
 import { type AssessedGuest, assessGuest, explainDelay, hasStayedStopped, isWaived } from '../../assessment/assess.ts'
 import type { GuestAssessment } from '../../assessment/types.ts'
+import { describeLeftoverLock } from '../../cluster/guest-locks.ts'
 import { isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { formatGuestName } from '../../format.ts'
@@ -81,7 +82,7 @@ const guestFrozen: CheckAlert = {
         const { guest } = frozen
         return {
           subject: guest.id,
-          sentence: describeFrozenGuest(frozen, context),
+          sentence: describeFrozenGuest(frozen, context) + describeLeftoverLock(guest, context.model),
           facts: guest.frozen === 'suspended' ? { isAsleep: true, firstStep: adviseOnSleep(guest) } : undefined,
           suppressedBy: explainDelay(frozen),
         }

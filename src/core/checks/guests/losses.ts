@@ -1,4 +1,5 @@
 import { assessGuest, isWaived } from '../../assessment/assess.ts'
+import { adviseOnLocks } from '../../cluster/guest-locks.ts'
 import { findLoss } from '../../cluster/guest-runs.ts'
 import { isManagedByHa } from '../../cluster/guest-state.ts'
 import { describeStop, SAME_EVENT_S } from '../../cluster/guest-stops.ts'
@@ -44,8 +45,18 @@ export function isAwaitingHaRepair(alert: 'PveHaError' | 'PveGuestDown', id: str
   return isFiring && guest !== undefined && findLoss(context.evidence.guestRuns, guest)?.cause === 'ha-error'
 }
 
-/** Quotes the error of the last start, and says why the watchdog has not started the guest. Each begins with a space. */
+/** Says what keeps a guest down, and how to remove its lock. Each sentence begins with a space. */
 export function explainStillDown(guest: GuestModel, context: ClusterContext): string {
+  return describeObstacles(guest, context) + adviseOnLocks([guest], context.model)
+}
+
+/** Quotes the error of the last start, says why the watchdog has not started the guest, and ends with its lock. */
+export function describeObstacles(guest: GuestModel, context: ClusterContext): string {
+  const lockText = guest.lock === undefined ? '' : ` It is locked (${guest.lock}).`
+  return describeOutlook(guest, context).replace(lockText, '') + lockText
+}
+
+function describeOutlook(guest: GuestModel, context: ClusterContext): string {
   if (context.boots[guest.node]?.gate === 'closed' && awaitsGatedStart(guest, context))
     return ` It is waiting for the boot gate of ${guest.node}.`
   const outlook = findOutlook(guest, context)

@@ -1,4 +1,5 @@
 import { assessGuest } from '../../assessment/assess.ts'
+import { describeLeftoverLock } from '../../cluster/guest-locks.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { isTaskForGuest } from '../../cluster/tasks.ts'
@@ -119,11 +120,11 @@ function describeLimit(limit: OomKill['limit'], { vmid }: GuestModel, node: stri
   }
 }
 
-function describeRestart(guest: GuestModel, { evidence }: ClusterContext): string {
+function describeRestart(guest: GuestModel, { evidence, model }: ClusterContext): string {
   if (isManagedByHa(guest)) return ''
   return evidence.predictRepair?.(guest, 'oom').kind === 'expected'
     ? ' The watchdog restarts it if that is safe, and reports it if it stays down.'
-    : ' It has to be started by hand.'
+    : `${describeLeftoverLock(guest, model)} It has to be started by hand.`
 }
 
 /** Reports whether a container has stopped without a recent stop, shutdown or reboot task. */

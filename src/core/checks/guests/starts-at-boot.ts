@@ -1,22 +1,24 @@
+import { adviseOnLocks } from '../../cluster/guest-locks.ts'
 import { guestsNotStartedAtBoot } from '../../cluster/missed-starts.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { formatGuestName, formatShortList } from '../../format.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
 import { isGuestListFresh, nodeResolutionMessage } from '../frame/subjects.ts'
-import { describePendingRepair, explainStillDown } from './losses.ts'
+import { describeObstacles, describePendingRepair } from './losses.ts'
 
 const MAX_NAMES = 5
 
 /** Names the guests and says why they are still down. Guests with the same explanation share it. */
 function describeMissedStarts(node: string, missed: readonly GuestModel[], context: ClusterContext): string {
   const formatNames = (guests: readonly GuestModel[]) => formatShortList(guests.map(formatGuestName), MAX_NAMES)
-  const explanations = [...Map.groupBy(missed, (guest) => explainStillDown(guest, context))]
+  const explanations = [...Map.groupBy(missed, (guest) => describeObstacles(guest, context))]
     .slice(0, MAX_NAMES)
     .map(([text, guests]) => {
       if (text === '' || missed.length === 1) return text
       return ` For ${guests.length === missed.length ? 'each' : formatNames(guests)}:${text}`
     })
-  return `${node} booted but did not start ${formatNames(missed)}.${explanations.join('')}`
+  const advice = adviseOnLocks(missed.slice(0, MAX_NAMES), context.model)
+  return `${node} booted but did not start ${formatNames(missed)}.${explanations.join('')}${advice}`
 }
 
 const guestNotStarted: CheckAlert = {
