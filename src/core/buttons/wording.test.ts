@@ -26,6 +26,14 @@ test.each([
   expect(reword(advice, order)).toEqual([expect.stringMatching(/^(?!.*web UI).*ress “.+” under this message/)])
 })
 
+test.each(['PveGuestDown', 'PveGuestStopped', 'PveGuestOffAfterReboot'])(
+  'the advice of %s to start its guest points to the button',
+  (name) => {
+    const lines = reword(getAdvice(name), 'start')
+    expect(lines).toEqual([expect.stringMatching(/^(?!.*in Proxmox).*ress “Start guest” under this message/)])
+  },
+)
+
 test('a message about several guests keeps its advice, and says which guest the button is for', () => {
   const advice = getAdvice('PveApplicationDown')
   const named = [{ id: 'name-server', title: 'the name server' }]

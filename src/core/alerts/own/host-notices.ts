@@ -126,7 +126,7 @@ export const HOST_NOTICES = {
     severity: 'warning',
     about: 'guest',
     means:
-      'A VM’s watchdog timer expired, or a hung VM is being reset by `guests.recover` or, as `info`, by an operator. It is critical from the VM’s third failure within a day, and `info` when the VM is back.',
+      'A VM’s watchdog timer expired, or a hung VM is being reset by `guests.recover`. It is critical from the VM’s third failure within a day, and `info` when the VM is back.',
     events: [
       'guest-watchdog-expired',
       'guest-reset-probable',
@@ -135,7 +135,9 @@ export const HOST_NOTICES = {
       'guest-reset-helped',
     ],
     refine(_context, { code, facts }) {
-      if (facts?.isOrdered || code === 'guest-reset-helped') return { severity: 'info' }
+      // An order gets a reply, and the alert about the hang says how it ends.
+      if (facts?.isOrdered) return undefined
+      if (code === 'guest-reset-helped') return { severity: 'info' }
       return facts?.isRepeated ? { severity: 'critical' } : {}
     },
     summary: firstClause,

@@ -1,10 +1,11 @@
 import { isApplicationAlert } from '../../../core/alert-catalog/guest-conditions.ts'
 import type { Incident } from '../../../core/alert-catalog/types.ts'
-import { getAlertSummary } from '../../../core/alerts/incidents/incident.ts'
 import { isNewPress, isTooLate, type KeyRecord, mayAnswer, type Remedy, withPress } from '../../../core/buttons/keys.ts'
 import type { Hold } from '../../../core/codes.ts'
 import { formatShortList, stripFinalPeriod } from '../../../core/format.ts'
 import { findRestartStage } from '../../../core/guests/remedies.ts'
+import { toProblemAlert } from '../../../core/problems/grouping/alerts.ts'
+import type { Site } from '../../../core/problems/types.ts'
 import type { Press, PressReader } from '../../../ports/buttons.ts'
 import type { AlertingSetup, AlertPathDeps } from '../deps.ts'
 import { executeAcknowledge } from '../operator-commands.ts'
@@ -136,23 +137,29 @@ function acknowledge(tx: AlertTransaction, key: KeyRecord, by: string): Answer {
   const refusal = findRefusal(tx, key)
   if (refusal !== undefined) return { text: refusal }
   const incidents = listFiring(tx, key.offer.incidents)
-  const state = tx.setup.site?.().state
-  const stages = incidents.filter(isAboutApplication).map((incident) => state && findRestartStage(state, incident))
+  const site = tx.setup.site?.()
+  const stages = incidents.filter(isAboutApplication).map((incident) => site && findRestartStage(site.state, incident))
   if (incidents.every(({ acknowledged }) => acknowledged !== undefined))
     return { text: `${incidents[0]?.acknowledged?.by} has already acknowledged this, so its reminders have stopped.` }
   const isCancellation = key.offer.order === 'cancel-restart'
   if (isCancellation && !stages.includes('announced')) return { text: 'It is too late to cancel the restart.' }
   useKey(tx, key)
   for (const { id } of incidents) executeAcknowledge(tx, id, by, '')
-  return { text: isCancellation ? CANCELLED : describeAcknowledgement(incidents, stages), hasActed: true }
+  return { text: isCancellation ? CANCELLED : describeAcknowledgement(incidents, stages, site), hasActed: true }
 }
 
-function describeAcknowledgement(incidents: readonly Incident[], stages: readonly (string | undefined)[]): string {
-  const summaries = formatShortList(incidents.map((incident) => `“${stripFinalPeriod(getAlertSummary(incident))}”`))
+function describeAcknowledgement(
+  incidents: readonly Incident[],
+  stages: readonly (string | undefined)[],
+  site: Site | undefined,
+): string {
+  const quote = (incident: Incident) => `“${stripFinalPeriod(toProblemAlert(incident, site).summary)}”`
+  const summaries = formatShortList(incidents.map(quote))
   const stopped = `Acknowledged. Reminders and escalation have stopped for ${summaries}.`
   if (stages.length === 0) return stopped
   if (stages.includes('sent')) return `${stopped} The restart that has begun goes on.`
-  return `${stopped} The watchdog will not restart the guest by itself in this outage.`
+  const guests = new Set(incidents.filter(isAboutApplication).map(({ labels }) => `${labels.cluster}/${labels.guest}`))
+  return `${stopped} The watchdog will not restart ${guests.size === 1 ? 'the guest' : 'these guests'} by itself in this outage.`
 }
 
 const isAboutApplication = ({ source, labels }: Incident) => source === 'own' && isApplicationAlert(labels.alertname)
