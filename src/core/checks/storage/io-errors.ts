@@ -16,8 +16,8 @@ import {
   diskResolutionMessage,
   findDisk,
   findReportedDisk,
+  getLatestDiskList,
   isDiskReplaced,
-  isMissing,
 } from './disk-list.ts'
 
 const IO_ERROR_QUIET_PERIOD: Threshold = {
@@ -30,6 +30,7 @@ const IO_ERROR_QUIET_PERIOD: Threshold = {
 
 /** `at` is the time of the disk's last error. */
 type LastDiskError = { readonly disk: string; readonly at: Instant }
+type NodeDiskError = LastDiskError & { readonly node: string }
 
 const MAX_DISKS = 64
 
@@ -70,7 +71,7 @@ const ioErrorsReading: JournalReading<readonly LastDiskError[]> = {
   },
 }
 
-function listDiskErrors(context: ClusterContext): (LastDiskError & { readonly node: string })[] {
+function listDiskErrors(context: ClusterContext): NodeDiskError[] {
   return context.model.nodes.flatMap(({ name }) =>
     (context.journal(ioErrorsReading, name) ?? []).map((errors) => ({ ...errors, node: name })),
   )
@@ -83,14 +84,22 @@ function haveErrorsEnded(
   at: Instant,
   facts?: AlertFacts,
 ): boolean {
-  const reported = findReportedDisk(context, node, disk, at, facts).disk
-  if (reported !== undefined && isMissing(context, reported)) return isNodeRemoved(context, node)
+  const { disk: reported, wasListed } = findReportedDisk(context, node, disk, at, facts)
+  // A disk that is gone logs no errors. That also holds for one that may leave, such as a USB disk.
+  const mayBeGone = getLatestDiskList(context, node) === undefined ? wasListed : reported?.missingAt !== undefined
+  if (mayBeGone) return isDiskReplaced(context, node, disk, at, facts)
   if (elapsedMs(quietPeriodStart(context, at), context.now) > context.threshold(IO_ERROR_QUIET_PERIOD, { node }))
     return true
   // Some disks, such as iSCSI disks, are not in the Proxmox disk list. They are reconnected at boot and often get a new
   // name, so a reboot clears their errors.
   if (findDisk(context, node, disk) === undefined && hasBootedSince(context, node, at)) return true
   return isDiskReplaced(context, node, disk, at, facts)
+}
+
+function describeErrors(context: ClusterContext, { node, disk, at }: NodeDiskError): string {
+  const errors = ' has I/O errors: the kernel has logged failed reads or writes.'
+  if (findReportedDisk(context, node, disk, at).disk?.missingAt === undefined) return errors
+  return `${errors} It has vanished since. If you removed it on purpose, add its serial number to proxmox[].removedDisks in the configuration.`
 }
 
 const diskIoErrors: CheckAlert = {
@@ -105,9 +114,7 @@ const diskIoErrors: CheckAlert = {
   findProblems: (context) =>
     listDiskErrors(context)
       .filter(({ node, disk, at }) => !haveErrorsEnded(context, node, disk, at))
-      .map(({ node, disk }) =>
-        buildDiskFinding(context, node, disk, ' has I/O errors: the kernel has logged failed reads or writes.'),
-      ),
+      .map((error) => buildDiskFinding(context, error.node, error.disk, describeErrors(context, error))),
   isKnown: keepFiringUntil('PveDiskIoErrors', (context, { subject, since, facts }) => {
     const [node, disk] = splitNodeSubject(subject)
     // Keep the alert open while the node is offline or its journal cannot be read, because new errors would go

@@ -117,3 +117,18 @@ test('a disk that is absent from one list is looked for again at the next poll',
     '/nodes/pve1/disks/list?skipsmart=1',
   ])
 })
+
+test('a USB disk that has left with I/O errors is reported until it is back, or its owner has given it up', () => {
+  const usb = disk('sda', 'A', STICK)
+  const scene = { open: firing('PveDiskIoErrors') }
+  const countEnds = (lists: object[][], evidence = {}) =>
+    judge(lists, { ...scene, evidence }, diskErrors).resolved.length
+  expect(countEnds([[usb, B], [B]])).toBe(0)
+  expect(countEnds([[usb, B], [B], [usb, B]])).toBe(1)
+  expect(countEnds([[usb, B], [B]], { removedDisks: ['A'] })).toBe(1)
+})
+
+test('a reboot does not end the I/O errors of a known disk before the disks have been listed again', () => {
+  const scene = { open: firing('PveDiskIoErrors', 400 * 86_400), evidence: { watchedSince: ago(2) } }
+  expect(evaluateCheck(diskErrors, scene).resolved).toEqual([])
+})
