@@ -19,6 +19,7 @@ import type { CephStatus } from '../../cluster/types.ts'
 import { clusterSettingsReading } from '../cluster/failover-readings.ts'
 import { NOT_APPLICABLE } from '../frame/reading.ts'
 import { cephFallbackReading, cephHealth } from './ceph.ts'
+import { disksReading } from './disk-list.ts'
 import { stoppedPools } from './stopped-pools.ts'
 import { thinPools, thinPoolsReading } from './thin-pools.ts'
 import { type ZfsPool, zfsPools, zfsPoolsReading } from './zfs-pools.ts'
@@ -80,6 +81,27 @@ describe('ZFS pools', () => {
   test('a disk that is OFFLINE counts as a failure if its node does not list it', () => {
     const { observations } = judged(detailsWith({ state: 'OFFLINE' }, { state: 'DEGRADED' }), {}, 'DEGRADED')
     expect(observations.map(({ facts }) => [facts?.isIntended, facts?.failedMembers])).toEqual([[undefined, 1]])
+  })
+
+  test.each([
+    ['No known data errors', true],
+    ["2 data errors, use '-v' for a list", undefined],
+  ])('a disk that its owner took OFFLINE is kept quiet only while the data is intact: %s', (errors, isIntended) => {
+    const details = detailsWith({ state: 'OFFLINE' }, { state: 'DEGRADED', errors })
+    const answers = {
+      '/nodes/pve1/disks/zfs': [{ name: 'tank', health: 'DEGRADED' }],
+      '/nodes/pve1/disks/zfs/tank': details,
+      '/nodes/pve1/disks/list': ['sda', 'sdb'].map((name) => ({ devpath: `/dev/${name}`, type: 'hdd', serial: name })),
+    }
+    const readings = [zfsPoolsReading, disksReading].map((reading) => [
+      reading,
+      'pve1',
+      runReadingWithResponses(reading, answers).value,
+    ])
+    const degraded = evaluateCheck(zfsPools, { readings }).observations.find(
+      ({ name }) => name === 'PveZfsPoolDegraded',
+    )
+    expect([degraded?.holds, degraded?.facts?.isIntended]).toEqual([true, isIntended])
   })
 
   test('the alert about a degraded pool names the failed disk', () => {
