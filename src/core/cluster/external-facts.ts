@@ -11,6 +11,7 @@ import type { ClusterModel, GuestModel } from './model-types.ts'
 import type { ReadinessFacts } from './readiness-facts.ts'
 import type { Feature } from './sections.ts'
 import type { BackupServerFacts } from './server-storages.ts'
+import type { StorageAbsences } from './storage-absences.ts'
 import type { ApiFailure } from './types.ts'
 
 /** What is known about the applications in a cluster's guests. */
@@ -72,6 +73,7 @@ export type ExternalFacts = {
   readonly guestRuns?: GuestRuns
   readonly readiness?: ReadinessFacts
   readonly endedBackupFailures?: EndedBackupFailures
+  readonly storageAbsences?: StorageAbsences
   readonly applications?: ApplicationFacts
   /** The token's privileges by path, as they were last read. */
   readonly privileges?: Readonly<Record<string, readonly string[]>>

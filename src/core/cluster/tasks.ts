@@ -33,6 +33,16 @@ export function isTaskSuccessful({ status = '' }: Task): boolean {
   return status === 'OK' || status.startsWith('WARNINGS')
 }
 
+/** Returns the oldest running backup of a node. Any later ones wait for its lock. `tasks` must have the newest first. */
+export function findRunningBackup(tasks: readonly Task[], node: string): Task | undefined {
+  return tasks.findLast((task) => task.type === 'vzdump' && task.node === node && isRunning(task))
+}
+
+/** A backup whose log names no storage may write to any storage for backups. */
+export function mayWriteTo({ backupStorage }: Task, storage: string): boolean {
+  return backupStorage === undefined || backupStorage === storage
+}
+
 /**
  * Returns when the boot began in which a task ran. The fourth field of a UPID is the node's uptime at the start of the
  * task's process, in hundredths of a second (`fork_worker` in pve-common).

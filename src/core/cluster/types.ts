@@ -235,6 +235,8 @@ export type Task = {
   readonly status?: string
   /** The parsed log, or `unread` until it has been fetched. Logs are read only for backup and `startall` tasks. */
   readonly log?: TaskLog | 'unread'
+  /** The storage that a backup writes to. It is read while the backup runs, and is undefined if the log names none. */
+  readonly backupStorage?: string
   /** True if the task was seen earlier but the node no longer lists it. */
   readonly past?: true
 }

@@ -4,6 +4,7 @@ import type { AlertSeverity, Incident, Labels } from '../alert-catalog/types.ts'
 import type { Excuse } from '../assessment/types.ts'
 import type { ClusterContext } from '../checks/frame/check.ts'
 import type { ClusterModel } from '../cluster/model-types.ts'
+import type { AbsenceKind } from '../cluster/storage-absences.ts'
 import type { Advice } from '../guards/advice.ts'
 import type { RebootVerdict } from '../reboots/types.ts'
 import type { State } from '../state/types.ts'
@@ -65,8 +66,8 @@ export type ProblemAlert = {
   readonly stake?: Stake
   /** Set if the alert gets worse by its `Extent`. */
   readonly hasExtent?: true
-  /** Set if the alert's storage may only be asleep. */
-  readonly maySleep?: true
+  /** Set if the alert's storage is on a server such as a NAS, and is away on every node. */
+  readonly serverAbsence?: AbsenceKind
   readonly status: Incident['status']
   readonly summary: string
   readonly description: string

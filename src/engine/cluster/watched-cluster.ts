@@ -32,6 +32,7 @@ import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { buildPeerViewFromModel } from '../../core/cluster/peer-view.ts'
 import type { ReadinessFacts } from '../../core/cluster/readiness-facts.ts'
+import { type StorageAbsences, updateStorageAbsences } from '../../core/cluster/storage-absences.ts'
 import type { DependencyCluster } from '../../core/dependencies/detect.ts'
 import { predictRepair } from '../../core/guests/repair-outlook.ts'
 import { findGateState } from '../../core/guests/start/node-runs.ts'
@@ -66,6 +67,7 @@ const MODEL_CACHE_MS = 1_000
 const CHECK_INTERVAL_MS = 5_000
 const IDENTITIES_KEY = 'identities'
 const BACKUP_FAILURES_KEY = 'ended-backup-failures'
+const STORAGE_ABSENCES_KEY = 'storage-absences'
 const JOURNALS_KEY = 'journal-values'
 /**
  * How often guests, disks and nodes are compared with the stored ones. The first comparison waits as long, because an
@@ -86,6 +88,7 @@ export class WatchedCluster {
   readonly #store: ReadingStore | undefined
   #occurrenceIds: OccurrenceIds = {}
   #endedBackupFailures: EndedBackupFailures
+  #storageAbsences: StorageAbsences
   #identities: Identities
   #identitiesDueAt: Instant
   #members: readonly string[] | undefined
@@ -108,6 +111,7 @@ export class WatchedCluster {
     this.#storedJournals = asRow(this.#store?.load(JOURNALS_KEY)) ?? {}
     this.#journals = new Map(Object.entries(this.#storedJournals))
     this.#endedBackupFailures = (asRow(this.#store?.load(BACKUP_FAILURES_KEY)) ?? {}) as EndedBackupFailures
+    this.#storageAbsences = (asRow(this.#store?.load(STORAGE_ABSENCES_KEY)) ?? {}) as StorageAbsences
     const ignored = deps.listIgnoredSubjects?.().filter((labels) => labels.cluster === this.name) ?? []
     this.#identities = { ...createIdentities(ignored), ...asRow(this.#store?.load(IDENTITIES_KEY)) }
     this.#identitiesDueAt = addMs(this.#watchedSince, IDENTITY_INTERVAL_MS)
@@ -192,6 +196,7 @@ export class WatchedCluster {
     this.#shutdownIndicators = updateCleanStopIndicators(this.#shutdownIndicators, model)
     const hosts = deps.listClusterHosts(name)
     if (isReached(this.#identitiesDueAt, model.at)) this.#updateIdentities(model)
+    this.#updateStorageAbsences(model)
     const journalStops = withStopProgress(deps.cleanStops?.(name) ?? {}, this.#shutdownIndicators)
     const facts = deps.evidence?.(name)
     const hostsExpectedAway = deps.listHostsOutOfService?.(model.at) ?? []
@@ -228,6 +233,7 @@ export class WatchedCluster {
         privileges,
         predictRepair: this.#createRepairPredictor(model, readiness, privileges),
         endedBackupFailures: this.#endedBackupFailures,
+        storageAbsences: this.#storageAbsences,
         watchedSince: this.#watchedSince,
         hostsMatchedToNodes: Object.keys(this.#identities.nodeByHost),
         endpoints: this.#cluster.watch.endpoints(),
@@ -297,6 +303,12 @@ export class WatchedCluster {
     }
     this.#identities = identities
     this.#store?.save(IDENTITIES_KEY, identities)
+  }
+
+  #updateStorageAbsences(model: ClusterModel): void {
+    const absences = updateStorageAbsences(this.#storageAbsences, model)
+    if (absences !== this.#storageAbsences) this.#store?.save(STORAGE_ABSENCES_KEY, absences)
+    this.#storageAbsences = absences
   }
 
   #saveJournalValues(node: string): void {

@@ -41,14 +41,14 @@ function cluster(log: (upid: string, start: number) => readonly string[] | Scrip
   return { clock, state, inspect, asked, dump, endpoint }
 }
 
-test('a task log is read once across all endpoints, and only for a finished backup', async () => {
+test('a task log is read once across all endpoints, and only for a finished task', async () => {
   const { state, inspect, asked, dump, endpoint } = cluster()
   state.rows = [
     dump(1),
     dump(2, { id: '100' }),
     dump(3, { id: '101', status: 'job errors' }),
     dump(4, { type: 'qmstart', id: '100' }),
-    dump(5, { endtime: undefined, status: undefined }),
+    dump(5, { type: 'startall', endtime: undefined, status: undefined }),
   ]
   const [job, single, failed, start, running] = await inspect()
   expect(job?.log).toMatchObject({ guests: { 100: { ok: true } } })
@@ -59,6 +59,24 @@ test('a task log is read once across all endpoints, and only for a finished back
   expect(
     endpoint.receivedRequests.flatMap(({ method, path, params }) => findSchemaViolations(method, path, params)),
   ).toEqual([])
+})
+
+test('a running backup is asked once for its storage, and one that waits for it only when its turn has come', async () => {
+  const { state, inspect, asked, dump } = cluster(() => ['INFO: starting new backup job: vzdump 100 --storage nas'])
+  const [waiting, writing] = [2, 1].map((number) => dump(number, { endtime: undefined, status: undefined }))
+  const listStorages = async () => (await inspect()).map(({ backupStorage }) => backupStorage)
+  state.rows = [waiting, writing]
+  for (let i = 0; i < 5; i += 1) expect(await listStorages()).toEqual([undefined, 'nas'])
+  expect(asked()).toHaveLength(1)
+  state.rows = [waiting, dump(1)]
+  expect(await listStorages()).toEqual(['nas', 'nas'])
+})
+
+test('a running backup whose log has no command is asked only three times', async () => {
+  const { state, inspect, asked, dump } = cluster(() => ['no content'])
+  state.rows = [dump(1, { endtime: undefined, status: undefined })]
+  for (let i = 0; i < 5; i += 1) await inspect()
+  expect(asked()).toHaveLength(3)
 })
 
 test('many task logs are read a few at a time, newest first, and the rest are marked as unread', async () => {

@@ -1,5 +1,7 @@
 import { isRelevantLogLine, parseTaskList, parseTaskLog, parseTaskLogLines } from '../../../core/cluster/task-log.ts'
-import type { Task, TaskLog } from '../../../core/cluster/types.ts'
+import { findRunningBackup } from '../../../core/cluster/tasks.ts'
+import type { BackupCommand, Task, TaskLog } from '../../../core/cluster/types.ts'
+import { optional } from '../../../core/lenient-parse.ts'
 import { elapsedMs, type Instant } from '../../../core/time.ts'
 import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFormatFailure } from './section.ts'
 
@@ -8,6 +10,8 @@ const TASK_LOG_PATH = '/nodes/{node}/tasks/{upid}/log'
 /** The number of lines per page of a task log. A long log is read over several polls. */
 const PAGE_LINES = 2_000
 const MAX_PAGES_PER_POLL = 5
+/** A backup logs its command first, or just after the lines about waiting for its lock. */
+const HEAD_LINES = 20
 /** The maximum number of log lines to read. A backup of a hundred guests writes about ten thousand. */
 const MAX_LINES = 100_000
 /** How long to wait before requesting task logs again from a node that was unreachable. */
@@ -25,6 +29,9 @@ type TrackedTask = {
   lines: string[]
   read: number
   tries: number
+  /** The command of a backup, which is read while it runs. */
+  command?: BackupCommand
+  commandTries: number
 }
 
 /**
@@ -48,6 +55,7 @@ export class TaskLogCache {
     if (!this.#isReadingLogs) {
       this.#isReadingLogs = true
       await this.#readPendingLogs(context, upids)
+      await this.#readNextCommand(context, listedTasks)
       this.#isReadingLogs = false
     }
     this.#pruneOldTasks(context.now(), upids)
@@ -62,25 +70,45 @@ export class TaskLogCache {
 
   #track(task: Task): void {
     const tracked = this.#trackedTasks.get(task.upid)
-    if (tracked === undefined) this.#trackedTasks.set(task.upid, { task, lines: [], read: 0, tries: 0 })
+    if (tracked === undefined)
+      this.#trackedTasks.set(task.upid, { task, lines: [], read: 0, tries: 0, commandTries: 0 })
     else if (tracked.task.endS === undefined) tracked.task = task
   }
 
   #withLog(task: Task): Task {
     const tracked = this.#trackedTasks.get(task.upid)
-    return tracked === undefined ? task : { ...task, log: tracked.log ?? 'unread' }
+    if (tracked === undefined) return task
+    return { ...task, log: tracked.log ?? 'unread', ...optional('backupStorage', tracked.command?.storage) }
+  }
+
+  #isUnreachable(node: string, now: Instant): boolean {
+    const since = this.#unreachableSince.get(node)
+    return since !== undefined && elapsedMs(since, now) < UNREACHABLE_BACKOFF_MS
+  }
+
+  /** Reads the beginning of one running backup's log, which names its storage. */
+  async #readNextCommand(context: PollContext, listedTasks: readonly Task[]): Promise<void> {
+    const tasks = listedTasks.toSorted((a, b) => b.startS - a.startS)
+    const tracked = [...new Set(tasks.map(({ node }) => node))]
+      .filter((node) => !this.#isUnreachable(node, context.now()))
+      .flatMap((node) => this.#trackedTasks.get(findRunningBackup(tasks, node)?.upid ?? '') ?? [])
+      .find(({ command, commandTries }) => command === undefined && commandTries < MAX_ATTEMPTS)
+    if (tracked === undefined) return
+    const { node, upid } = tracked.task
+    const params = { node, upid, start: 0, limit: HEAD_LINES }
+    const response = await context.request({ method: 'GET', path: TASK_LOG_PATH, params })
+    tracked.commandTries += 1
+    if (response.ok) tracked.command = parseTaskLog(parseTaskLogLines(response.value.data) ?? [], false).command
+    else if (UNREACHABLE_CODES.has(response.code)) this.#unreachableSince.set(node, context.now())
   }
 
   async #readPendingLogs(context: PollContext, listedTasks: ReadonlySet<string>): Promise<void> {
     let remainingPages = MAX_PAGES_PER_POLL
     for (const tracked of [...this.#trackedTasks.values()].sort((a, b) => b.task.startS - a.task.startS)) {
       const { task } = tracked
-      const unreachableSince = this.#unreachableSince.get(task.node)
       // If a running task has disappeared from the task list, it may have finished. Read its log to get the result.
       const hasEnded = task.endS !== undefined || (!listedTasks.has(task.upid) && tracked.tries < MAX_ATTEMPTS)
-      if (!hasEnded || tracked.log !== undefined) continue
-      if (unreachableSince !== undefined && elapsedMs(unreachableSince, context.now()) < UNREACHABLE_BACKOFF_MS)
-        continue
+      if (!hasEnded || tracked.log !== undefined || this.#isUnreachable(task.node, context.now())) continue
       while (tracked.log === undefined && remainingPages > 0) {
         remainingPages -= 1
         if (!(await this.#readLogPage(tracked, context))) break

@@ -1,5 +1,4 @@
-import { isRunning, isTaskSuccessful } from '../../cluster/tasks.ts'
-import type { Task } from '../../cluster/types.ts'
+import { findRunningBackup, isTaskSuccessful } from '../../cluster/tasks.ts'
 import { formatDurationText, formatGuestName } from '../../format.ts'
 import { type Check, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import { buildMetricSamples, nodeResolutionMessage } from '../frame/subjects.ts'
@@ -15,13 +14,8 @@ const BACKUP_DURATION_THRESHOLD: Threshold = {
     'How long a backup task may run before PveBackupRunningLong fires. If necessary, the limit is raised to twice the duration of the node’s longest recent successful backup.',
 }
 
-/** Returns the oldest running backup task of a node. Any later tasks are waiting for the lock that this one holds. */
-function findRunningBackup({ model }: ClusterContext, node: string): Task | undefined {
-  return model.tasks.findLast((task) => task.type === 'vzdump' && task.node === node && isRunning(task))
-}
-
 function findLongBackup(context: ClusterContext, node: string): Finding[] {
-  const task = findRunningBackup(context, node)
+  const task = findRunningBackup(context.model.tasks, node)
   if (task === undefined) return []
   const successfulRuns = getBackupIndex(context).runs.filter((run) => run.node === node && isTaskSuccessful(run))
   const longestMs = 1000 * Math.max(0, ...successfulRuns.map(({ startS, endS }) => endS - startS))
@@ -71,7 +65,7 @@ export const backupDuration: Check = {
       labels: ['node'],
       samples: (context) =>
         buildMetricSamples(context.model.sections.tasks?.fresh === true ? context.model.nodes : [], ({ name }) => {
-          const startS = findRunningBackup(context, name)?.startS
+          const startS = findRunningBackup(context.model.tasks, name)?.startS
           return [{ node: name }, startS === undefined ? 0 : Math.max(0, context.now.wallMs / 1000 - startS)]
         }),
     },

@@ -1,4 +1,5 @@
 import type { StorageModel } from '../../cluster/model-types.ts'
+import { classifyAbsence } from '../../cluster/storage-absences.ts'
 import { listMountSources } from '../../cluster/storage-folders.ts'
 import { clusterSettingsReading } from '../cluster/failover-readings.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
@@ -33,7 +34,7 @@ const storageInactive: CheckAlert = {
         entry.shared && findStoragesBySubject(model, entry.storage).every(({ active }) => active !== true)
       const subject = isInactiveEverywhere ? entry.storage : `${entry.node}/${entry.storage}`
       const sentence = isInactiveEverywhere
-        ? `Shared storage ${entry.storage} is inactive on every responding node.`
+        ? describeSharedAbsence(entry.storage, context)
         : `Storage ${entry.storage} is inactive on ${entry.node}.`
       const affectedStorages = isInactiveEverywhere ? findStoragesBySubject(model, entry.storage) : [entry]
       findings.set(subject, {
@@ -52,6 +53,12 @@ const storageInactive: CheckAlert = {
   isKnown: (context, subject) => isActiveOrRemoved(context.model, subject) || !!findAbsenceReason(subject, context),
   describeResolution: (subject, context) =>
     storageResolutionMessage(findAbsenceReason(subject, context) ?? 'active again')(subject, context),
+}
+
+function describeSharedAbsence(storage: string, { evidence }: ClusterContext): string {
+  const sentence = `Shared storage ${storage} is inactive on every responding node.`
+  const isInBackup = classifyAbsence(evidence.storageAbsences?.[storage]) === 'in-backup'
+  return isInBackup ? `${sentence} It went away during a backup, which may now hang and freeze its guest.` : sentence
 }
 
 /** Reports whether a guest has a disk, an ISO image or a folder on a storage. Returns undefined if that is not known. */

@@ -40,13 +40,14 @@ export function chooseScope(watched: WatchedGuest, surroundings: Surroundings): 
   if (isRetired(guest, surroundings))
     return { scope: 'none', observations: { health: {}, excuse, backup: undefined }, record: NO_FAILURES }
   const excused = recordExcuse(observations, excuse)
-  const upid = hasConfirmed ? findExcusingBackup(guest, surroundings)?.upid : undefined
-  if (upid === undefined) return { scope: 'none', observations: excused, record: followFreeze(watched) }
+  const task = hasConfirmed ? findExcusingBackup(guest, surroundings) : undefined
+  if (task === undefined) return { scope: 'none', observations: excused, record: followFreeze(watched) }
+  const { upid } = task
   const known =
     observations.backup?.upid === upid
       ? observations.backup
       : { upid, failingSince: {}, activeStorages: observations.activeStorages }
-  const backup = recordBackupStorages(known, listNodeStorages(guest.node, surroundings.model), watched.now)
+  const backup = recordBackupStorages(known, task, listNodeStorages(guest.node, surroundings.model), watched.now)
   return { scope: 'confirmed', observations: { ...excused, backup } }
 }
 

@@ -1,4 +1,6 @@
 import type { StorageModel } from '../../cluster/model-types.ts'
+import { mayWriteTo } from '../../cluster/tasks.ts'
+import type { Task } from '../../cluster/types.ts'
 import {
   type ApplicationRecord,
   type ApplicationReply,
@@ -31,9 +33,10 @@ export function listBackupStorages(storages: readonly StorageModel[]): string[] 
   return storages.flatMap(({ storage, active, content }) => (active && content.includes('backup') ? storage : []))
 }
 
-/** Follows which of a node's storages for backups have gone away. One that was away all along is not the backup's. */
+/** Follows which of the storages that a backup may write to have gone away. One that was away all along is not its own. */
 export function recordBackupStorages(
   backup: BackupObservations,
+  task: Task,
   storages: readonly StorageModel[],
   now: Instant,
 ): BackupObservations {
@@ -42,7 +45,8 @@ export function recordBackupStorages(
     ...(backup.lostStorages ?? []),
     ...(backup.activeStorages ?? []).map((name) => ({ name, since: now })),
   ]
-  return { ...backup, activeStorages, lostStorages: candidates.filter(({ name }) => !activeStorages.includes(name)) }
+  const lostStorages = candidates.filter(({ name }) => !activeStorages.includes(name) && mayWriteTo(task, name))
+  return { ...backup, activeStorages, lostStorages }
 }
 
 /** The log is read only once a failure has lasted, so that an ordinary backup costs no request. */

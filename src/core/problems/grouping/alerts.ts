@@ -9,6 +9,7 @@ import { AlertContext } from '../../alerts/own/condition.ts'
 import { findFiringRecord, withCurrentDescription } from '../../alerts/own/current-text.ts'
 import { describeStoppedGuest } from '../../checks/guests/guest-down.ts'
 import { adviseOnFailedStart } from '../../checks/guests/losses.ts'
+import { classifyAbsence, isOnServer } from '../../cluster/storage-absences.ts'
 import { formatGuestName, stripFinalPeriod } from '../../format.ts'
 import { type Advice, formatAdvice } from '../../guards/advice.ts'
 import { adviseOnBlockedHost, adviseOnLockout } from '../../guards/remedies.ts'
@@ -21,7 +22,7 @@ import { wordForSingleNode } from '../../state/single-node.ts'
 import type { State } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
 import { findAlertStanding, isAboutSleep } from '../down/guest-alerts.ts'
-import { findAlertGuest, findCheckContext, findClusterModel } from '../down/site.ts'
+import { findAlertGuest, findCheckContext } from '../down/site.ts'
 import { stripClusterName } from '../format.ts'
 import type { ProblemAlert } from '../types.ts'
 import { rewordRestart } from './applications.ts'
@@ -90,21 +91,23 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
     applicationNames: facts.applicationNames,
     isLastingRelapse: Boolean(facts.relapsedMs && !facts.orderFailedMs),
     ...(facts.extent !== undefined && { hasExtent: true }),
-    ...(source === 'own' && site !== undefined && isAboutAbsentServer(site, labels) && { maySleep: true }),
+    ...(source === 'own' && site !== undefined && describeServerAbsence(site, labels)),
     ...(source === 'own' && site !== undefined && describeAlertGuest(site, labels)),
     ...(source === 'own' && site !== undefined && status === 'firing' && findAlertStanding(site, labels, startsMs)),
   })
   return rewordRestart(adviseSurvivor(rewordFullDisk(alert, site), site), site)
 }
 
-/** The types of storage that come from a server of their own, such as a NAS. */
-const SERVER_STORAGE_TYPES = ['nfs', 'cifs', 'pbs', 'iscsi', 'iscsidirect', 'zfs']
-
 /** The alert about a shared storage names no node if the storage is away on all of them. */
-function isAboutAbsentServer(site: ProblemContext, { alertname, cluster, node, storage }: Labels): boolean {
-  if (!isAlert(alertname, 'PveStorageInactive') || node !== undefined) return false
-  const { storages = [] } = findClusterModel(site, cluster) ?? {}
-  return storages.some((entry) => entry.storage === storage && SERVER_STORAGE_TYPES.includes(entry.type))
+function describeServerAbsence(site: ProblemContext, labels: Labels): Pick<ProblemAlert, 'serverAbsence'> {
+  const { alertname, cluster, node, storage = '' } = labels
+  if (!isAlert(alertname, 'PveStorageInactive') || node !== undefined) return {}
+  const context = findCheckContext(site, cluster)
+  const absence = context?.evidence.storageAbsences?.[storage]
+  if (absence !== undefined) return { serverAbsence: classifyAbsence(absence) }
+  // A restart must not cause a post before the storages have been read and their absences recorded.
+  const entries = context?.model.storages.filter((entry) => entry.storage === storage) ?? []
+  return entries.every(isOnServer) ? { serverAbsence: 'usual' } : {}
 }
 
 /** The warnings about a root disk and its storage `local` have fired before the disk was full, and keep their summaries. */

@@ -28,6 +28,8 @@ export type OpenFacts = {
   readonly isRingHeld: boolean
   /** True if a ring is held, because the owner is at the console of the guest. */
   readonly isOwnerAtConsole: boolean
+  /** True if all that is wrong is a NAS that may only be asleep. */
+  readonly mayBeAsleep: boolean
   /** True if the message reminds the channel of an earlier post. */
   readonly isReminder: boolean
   /** A rise of an alert's `Extent` does not count, because that is only posted. Nor does a relapse that has rung. */
@@ -72,10 +74,12 @@ type Draft = {
   readonly severity: AlertSeverity
   readonly isReminder: boolean
   readonly worsened: readonly ProblemAlert[]
+  readonly mayBeAsleep: boolean
 }
 
 /** Gathers the facts about a message as if it were a new post. */
-export function gatherOpenFacts(situation: ChannelSituation, { severity, isReminder, worsened }: Draft): OpenFacts {
+export function gatherOpenFacts(situation: ChannelSituation, draft: Draft): OpenFacts {
+  const { severity, isReminder, worsened, mayBeAsleep } = draft
   const { cause, members, down, channel, channelRecord } = situation
   const { rings = [], postedMs = 0, severity: lastSeverity = 'info' } = channelRecord ?? {}
   const hasRelapseRung = ({ isLastingRelapse, fingerprint }: ProblemAlert) =>
@@ -90,6 +94,7 @@ export function gatherOpenFacts(situation: ChannelSituation, { severity, isRemin
     mayBeIntended: cause.mayBeIntended === true,
     isRingHeld: members.some(({ alert }) => alert.quiet !== undefined),
     isOwnerAtConsole: members.some(({ alert }) => alert.quiet?.code === 'console'),
+    mayBeAsleep,
     // An alert that has outlasted another problem begins this one with a reminder.
     isReminder: isReminder && postedMs > 0,
     hasCriticalAlertWorsened: worsened.some(

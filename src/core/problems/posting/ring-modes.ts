@@ -29,7 +29,7 @@ import {
 } from '../wording/news.ts'
 import { toProblem } from '../wording/problem.ts'
 import type { ProblemText } from '../wording/types.ts'
-import { isAbsenceDue } from './absences.ts'
+import { followSleep, isAbsenceDue } from './absences.ts'
 import { isThinnedReminderDue } from './thinning.ts'
 import type { NotificationContext, PostDecision, RingMode } from './types.ts'
 
@@ -102,7 +102,8 @@ function decideByNeed(context: NotificationContext): PostDecision {
       ? isDayOld && !news.includes('day') && members.length > 0 && !built.acknowledgedBy
       : isReminderDue(context)
   const worsened = listWorsenedAlerts(context)
-  const facts = gatherOpenFacts(context, { severity: built.severity, isReminder, worsened })
+  const { mayBeAsleep, isSoundDue, keys: sleepKeys } = followSleep(context)
+  const facts = gatherOpenFacts(context, { severity: built.severity, isReminder, worsened, mayBeAsleep })
   const changes = [
     ...(isNeeded && !facts.hasGroundToRing ? listSignificantChangeKeys(context) : listMilestoneKeys(context, isNeeded)),
     ...listTaskKeys(context, [...context.calls, ...rings]),
@@ -111,6 +112,7 @@ function decideByNeed(context: NotificationContext): PostDecision {
     matchesRingRule(facts) ||
     worsened.length > 0 ||
     isAbsenceDue(context) ||
+    (isSoundDue && !built.acknowledgedBy) ||
     shouldPostNewMessage(context, { isReminder, severity: isNeeded ? atMostWarning(built.severity) : 'info' }, changes)
   const rate: PostDecision['rate'] = (draft, form) => {
     const loudness = rateOpenMessage({ ...facts, form, severity: draft.severity })
@@ -119,7 +121,7 @@ function decideByNeed(context: NotificationContext): PostDecision {
   }
   return {
     text: { ...withWorsenings(built, worsened), isReminder },
-    news: [...listSignificantChangeKeys(context), ...changes, ...(isDayOld ? ['day'] : [])],
+    news: [...listSignificantChangeKeys(context), ...changes, ...sleepKeys, ...(isDayOld ? ['day'] : [])],
     isPost,
     rings,
     rate,

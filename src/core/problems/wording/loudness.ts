@@ -19,6 +19,7 @@ const REASONS: Readonly<Record<Loudness['reason'], string>> = {
   'got-worse': 'a critical alert has become worse',
   'being-handled': 'you were not needed',
   'owner-at-console': 'the guest’s console was open',
+  'may-be-asleep': 'the storage’s server may only be asleep',
   'only-info': 'it is only for your information',
   'can-wait': 'the problem can wait',
   'has-rung': 'an earlier message has rung for the same failure',

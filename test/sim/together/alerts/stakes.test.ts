@@ -95,8 +95,8 @@ test('with `ring: critical`, an absent plug rings at once and fails the heartbea
   expect(site.watchdog.daemon.checkHealth().reasons).toEqual([expect.stringContaining('power device strip')])
 })
 
-deepTest('a share that no guest needs fires its alert, and gets no post, also after a restart', async () => {
-  const { site, setAway, wait, titles, listFiring } = await openWithShare()
+deepTest('a share that no guest needs fires its alert, and gets one silent post after ten minutes', async () => {
+  const { site, setAway, wait, titles, posts, listFiring } = await openWithShare()
   setAway(true)
   await wait(5)
   expect(listFiring()).toContain('PveStorageInactive')
@@ -110,7 +110,8 @@ deepTest('a share that no guest needs fires its alert, and gets no post, also af
   site.kill(0)
   await wait(2)
   expect(listFiring()).toContain('PveStorageInactive')
-  expect(titles()).toEqual([])
+  expect(titles()).toEqual(['WARNING Storage dumps is not active'])
+  expect(posts()[0].message.isSilent).toBe(true)
 })
 
 test.each([

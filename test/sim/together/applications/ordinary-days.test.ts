@@ -22,12 +22,14 @@ test('a VM that crashes while others are backed up is reported, and its own back
   expect(guestPosts()).toHaveLength(1)
 })
 
-async function openWithBackupShare({ isAwayBefore = false, check = {} } = {}) {
+async function openWithBackupShare({ isAwayBefore = false, check = {}, target = '' } = {}) {
   const share = { name: 'dumps', type: 'nfs', content: 'backup', shared: true, path: '/mnt/pve/dumps' }
   const prepare = ({ cluster: { storages } }) =>
     storages.push({ ...storages[0], ...share, serverHost: isAwayBefore ? 'nowhere' : undefined })
   const night = await open({ guests: [{ ...CHECKED, checks: [{ port: 8096, ...check }], restart: true }] }, { prepare })
   night.act('backup-start', { forMs: 9 * HOUR })
+  if (target !== '')
+    night.site.cluster.tasks.at(-1).lines = [`INFO: starting new backup job: vzdump 103 --storage ${target}`]
   await night.wait(2)
   night.site.cluster.storages.at(-1).serverHost = 'nowhere'
   night.act('application-die', { how: 'timeout' })
@@ -46,6 +48,15 @@ test('an application that a dead backup storage has frozen rings after 15 minute
   await wait(3)
   expect(guestPosts().at(-1)).toMatch(/RESOLVED.* answers again/)
   expect(requests()).toEqual([])
+})
+
+test.each([
+  ['dumps', 1],
+  ['local', 0],
+])('the loss of the storage dumps during a backup to %s causes %i rings', async (target, count) => {
+  const { wait, guestPosts } = await openWithBackupShare({ target })
+  await wait(18)
+  expect(guestPosts().filter((text) => text.includes('CRITICAL'))).toHaveLength(count)
 })
 
 deepTest('a backup storage that was away before the backup rings for nothing', async () => {
