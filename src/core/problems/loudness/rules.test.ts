@@ -35,6 +35,8 @@ test.each([
   ['got-worse: critical', { hasCriticalAlertWorsened: true }],
   ['owner-at-console: silent warning', { isOwnerAtConsole: true, hasGroundToRing: false }],
   ['has-rung: warning', { isOwnerAtConsole: true }],
+  ['may-be-asleep: silent warning', { mayBeAsleep: true, hasGroundToRing: false }],
+  ['has-rung: warning', { mayBeAsleep: true }],
   ['only-info: silent info', { hasGroundToRing: false, severity: 'info' }],
 ])('an open message gets "%s" with %j', (expected, facts) => {
   expect(show(rateOpenMessage({ ...RUNG, ...facts }))).toBe(expected)
