@@ -92,6 +92,10 @@ export type ProblemAlert = {
   readonly isLastingRelapse?: boolean
   /** The names of the applications that it reports. */
   readonly applicationNames?: readonly string[]
+  /** The technical end of the description, which a long message leaves out. */
+  readonly details?: string
+  /** Set if the owner has allowed a restart of the application's guest, and the watchdog sees a reason against it. */
+  readonly isRestartWithheld?: true
   /** Set while the alert announces an action that the owner can still cancel. */
   readonly isAnnouncement?: true
   /** When a failure stopped the alert's guest. */

@@ -87,9 +87,19 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
     ]
       .sort((a, b) => Date.parse(a.at) - Date.parse(b.at))
       .slice(-MAX_TIMELINE_ROWS),
-    newestPost: newestPost && { at: toIsoTimestamp(newestPost.atMs), sentence: newestPost.sentence },
+    newestPost: newestPost && {
+      at: toIsoTimestamp(newestPost.atMs),
+      sentence: newestPost.sentence + describeMute(alerts),
+    },
     alerts: alerts.map(({ id, summary, status, severity }) => ({ id, summary, status, severity })),
   }
+}
+
+/** The reason for the loudness of an earlier message does not explain why none has followed. */
+function describeMute(alerts: readonly ProblemAlert[]): string {
+  const firing = alerts.filter(({ status }) => status === 'firing')
+  const isMuted = firing.length > 0 && firing.every(({ muted }) => muted?.by === 'silence')
+  return isMuted ? ' The problem is muted now, so nothing rings for it until the mute ends.' : ''
 }
 
 function describeState(

@@ -89,6 +89,7 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
     acknowledgedBy: incident.acknowledged?.by,
     stake: source === 'own' ? findStake(labels, site, record) : undefined,
     applicationNames: facts.applicationNames,
+    details: facts.details,
     isLastingRelapse: Boolean(facts.relapsedMs && !facts.orderFailedMs),
     ...(facts.extent !== undefined && { hasExtent: true }),
     ...(source === 'own' && site !== undefined && describeServerAbsence(site, labels)),

@@ -1,6 +1,7 @@
 import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import { toRecordKey } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
+import { findAlertGuest, findCheckContext } from '../down/site.ts'
 import type { ProblemAlert } from '../types.ts'
 import type { PlainCause, ProblemContext } from './types.ts'
 
@@ -21,8 +22,11 @@ export function rewordRestart(alert: ProblemAlert, site: ProblemContext | undefi
   const { name, status, labels, guestTitle } = alert
   if (!isApplicationAlert(name) || site === undefined || guestTitle === undefined) return alert
   const { stage, isOrdered } = site.state.guestApplications[`${labels.cluster}/${labels.guest}`]?.restart ?? {}
-  if (name !== 'PveApplicationRestart')
-    return status === 'firing' && stage === 'sent' && isOrdered ? { ...alert, description: RESTARTING } : alert
+  if (name !== 'PveApplicationRestart') {
+    if (status !== 'firing') return alert
+    if (stage === 'sent' && isOrdered) return { ...alert, description: RESTARTING }
+    return isRestartWithheld(site, labels) ? { ...alert, isRestartWithheld: true } : alert
+  }
   const summary = `An application in ${guestTitle} is down`
   if (status !== 'firing') return { ...alert, summary }
   if (stage === 'announced')
@@ -32,6 +36,12 @@ export function rewordRestart(alert: ProblemAlert, site: ProblemContext | undefi
       ? describeRestart(site, labels, isOrdered)
       : `${stage === 'cancelled' ? 'The restart of the guest was cancelled' : 'No restart of the guest is planned now'}.`
   return { ...alert, summary, description }
+}
+
+function isRestartWithheld(site: ProblemContext, labels: Labels): boolean {
+  const guest = findAlertGuest(site, labels)
+  const report = guest && findCheckContext(site, labels.cluster)?.evidence.applications?.describe(guest)
+  return report?.mayRestart === true && report.restartHold !== undefined
 }
 
 /** The owner is needed already if a restart that they have not ordered has come too late to keep an application quiet. */

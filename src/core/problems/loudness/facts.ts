@@ -30,6 +30,8 @@ export type OpenFacts = {
   readonly isOwnerAtConsole: boolean
   /** True if all that is wrong is a NAS that may only be asleep. */
   readonly mayBeAsleep: boolean
+  /** True if the watchdog has announced the restart of a guest, whose application rings only if that does not cure it. */
+  readonly isRestartAnnounced: boolean
   /** True if the message reminds the channel of an earlier post. */
   readonly isReminder: boolean
   /** A rise of an alert's `Extent` does not count, because that is only posted. Nor does a relapse that has rung. */
@@ -95,6 +97,7 @@ export function gatherOpenFacts(situation: ChannelSituation, draft: Draft): Open
     isRingHeld: members.some(({ alert }) => alert.quiet !== undefined),
     isOwnerAtConsole: members.some(({ alert }) => alert.quiet?.code === 'console'),
     mayBeAsleep,
+    isRestartAnnounced: members.some(({ alert }) => alert.isAnnouncement),
     // An alert that has outlasted another problem begins this one with a reminder.
     isReminder: isReminder && postedMs > 0,
     hasCriticalAlertWorsened: worsened.some(

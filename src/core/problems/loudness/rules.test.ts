@@ -38,6 +38,7 @@ test.each([
   ['may-be-asleep: silent warning', { mayBeAsleep: true, hasGroundToRing: false }],
   ['has-rung: warning', { mayBeAsleep: true }],
   ['only-info: silent info', { hasGroundToRing: false, severity: 'info' }],
+  ['restart-announced: warning', { hasGroundToRing: false, isRestartAnnounced: true }],
 ])('an open message gets "%s" with %j', (expected, facts) => {
   expect(show(rateOpenMessage({ ...RUNG, ...facts }))).toBe(expected)
 })

@@ -64,6 +64,8 @@ const OPEN_RULES = [
   { name: 'owner-at-console', when: (facts) => facts.isOwnerAtConsole && !facts.hasGroundToRing, level: silent },
   { name: 'may-be-asleep', when: (facts) => facts.mayBeAsleep && !facts.hasGroundToRing, level: silent },
   { name: 'only-info', when: (facts) => facts.severity === 'info', level: silent },
+  // The owner has to hear of a restart in time to cancel it.
+  { name: 'restart-announced', when: (facts) => facts.isRestartAnnounced && !facts.hasGroundToRing, level: sound },
   // The owner is needed, but only for a warning, or for a lost protection such as a smart plug that is away.
   { name: 'can-wait', when: (facts) => !facts.hasGroundToRing, level: sound },
   // Every ground has rung before.

@@ -21,6 +21,7 @@ const REASONS: Readonly<Record<Loudness['reason'], string>> = {
   'owner-at-console': 'the guest’s console was open',
   'may-be-asleep': 'the storage’s server may only be asleep',
   'only-info': 'it is only for your information',
+  'restart-announced': 'it announced a restart, which may cure the failure without you',
   'can-wait': 'the problem can wait',
   'has-rung': 'an earlier message has rung for the same failure',
   'ring-still-owed': 'the failure had ended before it could ring',

@@ -33,11 +33,18 @@ const MAX_WORDS = 78
  * - `omitsAsides`: good news, and the progress of a repair that needs the owner anyway.
  * - `omitsDetails`: the details of the cause, and the descriptions of all alerts but the leading one.
  * - `omitsRestatements`: the alerts that only say again that a node is away.
+ * - `omitsProbes`: which probes of an application fail, and how.
  */
-type Form = { readonly omitsAsides?: true; readonly omitsDetails?: true; readonly omitsRestatements?: true }
+type Form = {
+  readonly omitsAsides?: true
+  readonly omitsDetails?: true
+  readonly omitsRestatements?: true
+  readonly omitsProbes?: true
+}
 
-/** This is the shortest form that still names every alert. */
 const BRIEF: Form = { omitsAsides: true, omitsDetails: true }
+/** This is the shortest form that still names every alert. */
+const BRIEFEST: Form = { ...BRIEF, omitsProbes: true }
 const FORMS: readonly Form[] = [{}, { omitsAsides: true }, BRIEF, { ...BRIEF, omitsRestatements: true }]
 
 export type Outline = {
@@ -62,7 +69,7 @@ export function formatLines(outline: Outline): Lines {
     const composed = composeLines(outline, form)
     if (mayBeLong || [title, ...composed.lines].join(' ').split(' ').length <= MAX_WORDS) return composed
   }
-  return composeLines(outline, BRIEF)
+  return composeLines(outline, BRIEFEST)
 }
 
 function composeLines(outline: Outline, form: Form): Lines {
@@ -75,13 +82,17 @@ function composeLines(outline: Outline, form: Form): Lines {
   // A message gives its advice once, and none while the owner is not needed.
   const hasOtherAdvice = ({ description, isHeldUp }: ProblemAlert) =>
     handling === '' ? action !== undefined && description !== action : !isHeldUp
+  const shorten = (alert: ProblemAlert) =>
+    form.omitsProbes && alert.description !== action ? withoutProbes(alert) : alert
   const descriptions = describeAlerts(
     outline,
-    described.map((alert) =>
-      hasOtherAdvice(alert)
-        ? { ...alert, description: withoutAdvice(alert.description, alert.name), sharedDescription: undefined }
-        : alert,
-    ),
+    described
+      .map(shorten)
+      .map((alert) =>
+        hasOtherAdvice(alert)
+          ? { ...alert, description: withoutAdvice(alert.description, alert.name), sharedDescription: undefined }
+          : alert,
+      ),
   )
   const actionDescription = descriptions.find((description) => action !== undefined && description.includes(action))
   const actionLine = action === undefined ? '' : `Action required: ${actionDescription ?? action}`
@@ -101,10 +112,17 @@ function composeLines(outline: Outline, form: Form): Lines {
   return { lines: [...new Set(lines)].filter((line) => line !== ''), actionLine: actionLine || undefined }
 }
 
+function withoutProbes(alert: ProblemAlert): ProblemAlert {
+  const { description, details } = alert
+  return details === undefined ? alert : { ...alert, description: description.replace(` ${details}`, '') }
+}
+
 function selectLeading({ cause, urgent, lead = urgent.at(-1), problem }: Outline): readonly ProblemAlert[] {
+  if (cause.kind !== 'group') return urgent.filter((alert) => alert === lead || alert.description === problem.action)
+  // An owner who counts on a restart has to learn that there will be none.
+  const chosen = [...urgent, lead].findLast((alert) => alert?.isRestartWithheld) ?? lead
   // The applications of a guest share one description.
-  if (cause.kind === 'group') return urgent.filter(({ description }) => description === lead?.description)
-  return urgent.filter((alert) => alert === lead || alert.description === problem.action)
+  return urgent.filter(({ description }) => description === chosen?.description)
 }
 
 /** The advice of the leading alert says more than that for any repair that is late. */

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
+import { loadProblemReport } from '../../../../src/http/page/problem-report.ts'
 import { deepTest } from '../../../support/sampling.ts'
-import { CHECKED, OTHER_CHECKED, open } from '../applications/night.ts'
+import { MINUTE } from '../../setup.ts'
+import { ask, CHECKED, OTHER_CHECKED, open } from '../applications/night.ts'
 import { countWords, MAX_RING_WORDS } from '../sites/arrivals.ts'
 import { Phone } from './phone.ts'
 
@@ -87,4 +89,33 @@ deepTest('the announcement of a restart points to its button', async () => {
   await wait(8)
   const text = expect.stringContaining('in the guest, press “Cancel the restart” under this message within five')
   expect(phone.posts).toMatchObject([{ text, labels: ['Cancel the restart'] }])
+})
+
+const withName = (guest, name) => ({ ...guest, checks: guest.checks.map((check) => ({ ...check, name })) })
+
+for (const [situation, guests] of [
+  ['the first', [CHECKED, { ...OTHER_CHECKED, restart: true }]],
+  ['the last', [RESTARTED, OTHER_CHECKED]],
+  [
+    'one with a long name',
+    [withName(RESTARTED, 'The game server of our two kids'), withName(OTHER_CHECKED, 'The wiki of the whole family')],
+  ],
+])
+  test(`if guests fail together and ${situation} may be restarted, the ring says why it is not`, async () => {
+    const { act, readRing } = await openWithPhone(guests)
+    for (const guest of ['postgres', 'minecraft']) act('application-die', { guest })
+    expect(await readRing()).toMatch(/is not being restarted.*common cause/)
+  })
+
+deepTest('the screen of a muted application does not say that it can wait, but that it is muted', async () => {
+  const night = await openWithPhone([RESTARTED])
+  const { act, wait, phone, daemon } = night
+  act('application-die')
+  await wait(8)
+  const { incident } = phone.posts[0].alerts[0]
+  const explain = async () => (await ask(night, () => loadProblemReport(daemon(), incident))).newestPost.sentence
+  expect(await explain()).toMatch(/did not ring, because it announced a restart, [^.]+\.$/)
+  await daemon().alerting.createSilence({ by: 'anna', comment: '', matchers: ['guest="qemu/103"'], forMs: 60 * MINUTE })
+  await wait(10)
+  expect(await explain()).toContain('is muted now')
 })
