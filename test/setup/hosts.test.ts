@@ -84,7 +84,10 @@ test('setup hosts neither changes a node nor accepts a faulty list', async () =>
   for (const [options, exit, text] of [
     [{ hosts: `PVE1=${nas}` }, 'ok', 'keeps its address'],
     [{ hosts: `nas=${site.address()}` }, 'ok', 'already monitored as pve1'],
-    [{ hosts: `nas=${nas},router` }, 'usage', 'NAME=ADDRESS'],
+    [{ hosts: `nas=${nas},router` }, 'usage', 'router lacks its name or its address'],
+    [{ hosts: `nas=${nas}:5000` }, 'usage', 'The address of nas is not valid'],
+    [{ hosts: `nas=http://${nas}` }, 'usage', 'without http:// or a port'],
+    [{ hosts: `FRITZ!Box=${nas}` }, 'usage', 'FRITZ!Box: expected a name'],
     [{ hosts: `nas=${nas},NAS=${site.network}.31` }, 'configuration', 'the same name'],
     [{ hosts: `gateway=${nas}` }, 'usage', 'Choose another name'],
     [{ remove: 'pve1' }, 'usage', 'setup proxmox --remove pve1'],

@@ -11,6 +11,8 @@ import { SetupAbortedError, splitList } from './dialogue.ts'
 import { requireConfigured } from './removal.ts'
 import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
+const ADDRESS_ADVICE = 'Enter an IP address or a host name without http:// or a port, such as 192.168.1.20.'
+
 /** `isDevice` is set for a machine that is known not to be a Proxmox node. */
 type NewHost = { readonly name: string; readonly address: string; readonly isDevice: boolean }
 
@@ -48,21 +50,29 @@ export async function askForHosts(session: SetupSession, isDevice = false): Prom
     ? 'Devices to monitor (for example, router=192.168.1.1, nas=192.168.1.20)'
     : 'Hosts to monitor without Proxmox (for example, pve1=192.168.1.105, pve2=192.168.1.106)'
   await session.attempt(async () => {
-    const pairs = splitList(await session.dialogue.text(message, { option: 'hosts' })).map((pair) => pair.split('='))
+    const pairs = splitList(await session.dialogue.text(message, { option: 'hosts' })).map(splitPair)
     if (pairs.length + session.draft.entries(['hosts']).length === 0)
       throw new SetupAbortedError('no', 'There are no hosts to monitor.')
-    if (new Set(pairs.map(([name]) => name?.toLowerCase())).size < pairs.length)
+    if (new Set(pairs.map(([name]) => name.toLowerCase())).size < pairs.length)
       return setupFailure('Two of the hosts have the same name. Give each its own.', 'configuration')
-    for (const [name = '', address = ''] of pairs) {
-      if (!entryName().safeParse(name).success || !isNetworkAddress(address))
-        return setupFailure('Enter the hosts as a comma-separated list of NAME=ADDRESS pairs.')
+    for (const [name, address] of pairs) {
+      if (name === '' || address === '') {
+        const remedy = 'Enter the hosts as a comma-separated list of NAME=ADDRESS pairs, without spaces in a pair.'
+        return setupFailure(`${name || address || '='} lacks its name or its address. ${remedy}`)
+      }
       const problem = findNameProblem(session, name)
       if (problem !== undefined) return setupFailure(problem)
+      if (!isNetworkAddress(address)) return setupFailure(`The address of ${name} is not valid. ${ADDRESS_ADVICE}`)
       const result = await putHost(session, { name, address, isDevice })
       if (!result.ok) return result
     }
     return { ok: true }
   })
+}
+
+function splitPair(pair: string): readonly [name: string, address: string] {
+  const [name = '', ...rest] = pair.split('=')
+  return [name, rest.join('=')]
 }
 
 export function removeDevice(session: SetupSession, name: string): void {
@@ -110,8 +120,7 @@ async function askAboutDevice(session: SetupSession, name: string): Promise<Setu
   const initialValue = findHost(session, name)?.address
   const address = await dialogue.text(`Address of ${name} (empty to skip it)`, { initialValue })
   if (address === '') return { ok: true }
-  if (!isNetworkAddress(address))
-    return setupFailure('Enter an IP address or a host name without a port, such as 192.168.1.20.')
+  if (!isNetworkAddress(address)) return setupFailure(ADDRESS_ADVICE)
   const result = await putHost(session, { name, address, isDevice: true })
   const host = findHost(session, name)
   if (!result.ok || host === undefined || isNode(session, host)) return result
