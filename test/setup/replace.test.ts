@@ -32,10 +32,7 @@ describe('--replace-token', () => {
 
   test('the old token works until the new one is saved, and a cancelled run is continued', async () => {
     const site = await connected()
-    const first = await site.setup('proxmox', replacing(site), [
-      ['Which of these apply', ENTER],
-      ['Save these changes', CANCEL],
-    ])
+    const first = await site.setup('proxmox', replacing(site), [['Save these changes', CANCEL]])
     expect(first.exit).toBe('interrupted')
     expect(tokenNames(site)).toEqual(['watchdog', 'watchdog-2'])
     expect((await site.check()).ok).toBe(true)
@@ -43,6 +40,23 @@ describe('--replace-token', () => {
     expect(tokenNames(site)).toEqual(['watchdog-2'])
     expect(site.access.acl.filter(({ ugid }) => ugid === 'watchdog@pve!watchdog')).toEqual([])
     expect((await site.check()).ok).toBe(true)
+  })
+
+  test('older tokens of the same name are kept, and named with the commands that delete them', async () => {
+    const site = await connected()
+    const { tokens } = site.access.users.get('watchdog@pve')
+    for (const name of ['watchdog-5', 'grafana']) tokens.set(name, { secret: 'theirs', privsep: true })
+    const { exit, output } = await site.setup('proxmox', { ...replacing(site), yes: true })
+    expect([exit, tokenNames(site)]).toEqual(['ok', ['watchdog-5', 'grafana', 'watchdog-2']])
+    expect(output.match(/token remove \S+ \S+/g)).toEqual(["token remove 'watchdog@pve' 'watchdog-5'"])
+  })
+
+  test('an owner who has a heartbeat is not told to set one up', async () => {
+    const site = await connected([['heartbeats'], [{ name: 'outside', type: 'healthchecks', url: { env: 'URL' } }]])
+    site.environment = { machine: { ownAddresses: [site.address()] }, networks: [] }
+    const { output } = await site.setup('proxmox', replacing(site), [['Save these changes', ENTER]])
+    expect(output).toContain('The watchdog runs on pve1')
+    expect(output).not.toContain('Set up a heartbeat')
   })
 
   test('a deleted token is replaced without asking for an address', async () => {

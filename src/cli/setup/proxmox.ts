@@ -180,10 +180,10 @@ async function detectLocalNode(
   if (node !== undefined) markLocalHost(session, host)
   session.localHostName = host
   const location = localGuest === undefined ? `on ${host}` : `in guest ${localGuest.guest} on ${host}`
-  dialogue.print(
-    'warning',
-    `The watchdog runs ${location}. It cannot power-cycle that node, and if the node goes down, so will the watchdog. Set up a heartbeat so that you are alerted if the watchdog stops.`,
-  )
+  const limit = `The watchdog runs ${location}. It cannot power-cycle that node, and if the node goes down, so will the watchdog.`
+  const { heartbeats, relay } = session.configuration().alerting
+  if (heartbeats.length > 0 || relay !== undefined) dialogue.print('plain', limit)
+  else dialogue.print('warning', `${limit} Set up a heartbeat so that you are alerted if the watchdog stops.`)
 }
 
 function findHostIndex({ draft }: SetupSession, flag: string, host: string): number {

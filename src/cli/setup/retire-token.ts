@@ -1,5 +1,9 @@
-import { deleteToken } from '../../app/setup/proxmox-access.ts'
+import { configuredClusters } from '../../app/proxmox/configured-clusters.ts'
+import { createApiCaller } from '../../app/setup/cluster-discovery.ts'
+import { deleteToken, listTokenIds, readAccessState } from '../../app/setup/proxmox-access.ts'
 import { formatTokenRemoval } from '../../core/audit/access/role-commands.ts'
+import { formatList } from '../../core/format.ts'
+import { findReachableNode } from './privileges.ts'
 import type { ReplacedToken, SetupSession } from './session.ts'
 
 /**
@@ -9,6 +13,7 @@ import type { ReplacedToken, SetupSession } from './session.ts'
 export async function retireReplacedTokens(session: SetupSession, usesOldConfiguration: boolean): Promise<boolean> {
   const results: boolean[] = []
   for (const token of session.replacedTokens) results.push(await retireToken(session, token, usesOldConfiguration))
+  if (session.dialogue.has('replaceToken')) await warnOfOlderTokens(session)
   return results.every(Boolean)
 }
 
@@ -34,4 +39,32 @@ async function retireToken(
   if (!result.ok) return keep(`${result.sentence} To delete it`)
   dialogue.print('good', `The old token ${id} is deleted, and its secret no longer works.`)
   return true
+}
+
+/** Strips the numbers that make a name unique, as in `watchdog@pve!watchdog-2`. */
+const getBaseId = (id: string) => id.replace(/(?:-\d+)+$/, '')
+
+/** Names the tokens that earlier runs may have left. They are not deleted, because another instance may use one. */
+async function warnOfOlderTokens(session: SetupSession): Promise<void> {
+  for (const configured of configuredClusters(session.configuration())) {
+    const { cluster, auth } = configured.settings
+    if (auth.kind !== 'token' || !session.visitedClusters.has(cluster)) continue
+    const node = await findReachableNode(session, configured)
+    if (node === undefined) continue
+    const result = await readAccessState(
+      session.adminSessions.get(cluster)?.call ?? createApiCaller(node.endpoint, auth),
+    )
+    if (!result.ok) continue
+    const [user = ''] = auth.id.split('!')
+    const replacedIds = session.replacedTokens.map(({ id }) => id)
+    const olderIds = listTokenIds(result.state, user).filter(
+      (id) => getBaseId(id) === getBaseId(auth.id) && id !== auth.id && !replacedIds.includes(id),
+    )
+    if (olderIds.length === 0) continue
+    session.dialogue.print(
+      'warning',
+      `Proxmox still has ${formatList(olderIds)} from earlier. To delete a token that no other watchdog uses, run its command as root on a node:`,
+    )
+    session.dialogue.print('copy', olderIds.map(formatTokenRemoval).join('\n'))
+  }
 }

@@ -57,6 +57,8 @@ export async function runWizard(
     dialogue.print('plain', `You can review ${installation.file} before it is saved. Press Ctrl-C to cancel.`)
   if (isNew) suggestServiceInstall(session)
   const selectedSteps = new Set(steps)
+  const hadCluster = previousConfiguration.proxmox.length > 0
+  const isOnlyForToken = onlyStep === 'proxmox' && hadCluster && dialogue.has('replaceToken')
   for (const step of SETUP_STEPS) {
     if (selectedSteps.has(step)) await runStep(session, step, onlyStep !== undefined)
     if (step !== 'hosts') continue
@@ -64,13 +66,12 @@ export async function runWizard(
     if (isNew) proposeSettings(draft, 'first-hosts', { gateway: defaultGateway(), host: session.localHostName })
     if (options.runsOn !== undefined) markLocalHost(session, options.runsOn)
     if (options.repairsOn !== undefined) recordInstalledRepairs(session, options.repairsOn)
-    const hadCluster = previousConfiguration.proxmox.length > 0
     const repairs = [...chooseApplicationDiscovery(session, hadCluster), ...chooseGuestRepairs(session, hadCluster)]
     const optionalSteps = onlyStep === undefined ? await offerOptionalSteps(session, selectedSteps) : []
     await askAboutOffers(session, repairs, optionalSteps)
-    await chooseClusterOptions(session, onlyStep === 'proxmox')
+    await chooseClusterOptions(session, onlyStep === 'proxmox' && !isOnlyForToken)
   }
-  await chooseOwnGuest(session, steps.includes('proxmox') || steps.includes('power'))
+  await chooseOwnGuest(session, !isOnlyForToken && (steps.includes('proxmox') || steps.includes('power')))
   if (isNew && !dialogue.has('pagePort')) await chooseFreePort(session)
   if (steps.includes('page')) setPageUrl(session, previousConfiguration)
   if (steps.includes('proxmox') && !selectedSteps.has('pbs') && (await listUnwatchedStorages(session)).length > 0)
