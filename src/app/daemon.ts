@@ -52,6 +52,7 @@ import type { UpsControl } from '../ports/ups.ts'
 import type { BreadcrumbFolder } from '../store/breadcrumbs.ts'
 import { DiskFullFallbackJournal } from '../store/order-reserve.ts'
 import type { Store } from '../store/store.ts'
+import { recordTestRing } from '../store/test-rings.ts'
 import { type AlertSenders, AlertService, loadSenders } from './alerting/alert-service.ts'
 import { findReplacement, IgnoreRuleKeeper } from './alerting/ignore-rules.ts'
 import type { DaemonComponents } from './assemble.ts'
@@ -310,6 +311,7 @@ export class RunningDaemon implements Daemon {
       senders,
       recorder: this.#deps.recorder,
       lacksAddress: this.#names.lacksAddress,
+      onTestRing: (channel) => recordTestRing(this.#deps.info.stateDirectory, channel, clock.now().wallMs),
       shouldRemind: (incident) => this.#pairService?.shouldRemind(incident) ?? true,
       isLeader: () => this.pair?.getRefusalReason() === undefined,
       remedies: () => this.#services.proxmox.guestRemedies(),

@@ -1,4 +1,7 @@
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { MINUTE_MS } from '../../src/core/time.ts'
 import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
 import { DiscordEmulator } from '../../src/lab/servers/channels/discord.ts'
 import { LAB_CREDENTIALS } from '../../src/lab/servers/index.ts'
@@ -17,7 +20,9 @@ const SKIP_SCAN: Exchange = ['Looking for applications', ENTER]
 const ACT = 'Allow the watchdog to take action'
 
 test('an owner of one node who accepts every proposal is protected after 14 answers, the installer’s included', async () => {
-  const { site, options, readAnswers } = await openWithService()
+  const { site, options, client, readAnswers } = await openWithService()
+  const listWarnings = async () =>
+    (await client.call('audit')).value.findings.filter(({ severity }) => severity !== 'info').map(({ code }) => code)
   const discord = new DiscordEmulator()
   const server = await ChannelServer.open(discord)
   onTestFinished(() => server.stop())
@@ -49,6 +54,26 @@ test('an owner of one node who accepts every proposal is protected after 14 answ
     alerts: { quietHours: { from: '22:00', to: '07:00' } },
     http: { read: 'login' },
   })
+  expect(last.output).toMatch(/status --all.*\nIn act mode, the watchdog restarts.*\n\? Allow the watchdog/)
+  expect(last.output).not.toMatch(/Nothing restarts|untested|mode: act/)
+
+  // Two warnings end with the heartbeat that this owner has skipped. The lab's token may do everything.
+  expect(await listWarnings()).toEqual(['one-channel', 'nobody-outside', 'token-too-strong'])
+  rmSync(join(site.folder, 'state', 'test-rings.json'))
+  await client.call('testChannels', { body: {} })
+  expect(await listWarnings()).toContain('no-drill')
+  await client.call('testChannels', { body: { ring: true } })
+  expect(await listWarnings()).not.toContain('no-drill')
+})
+
+test.for([2, 20])('if the guests booted %i min ago, the last lines name them and say what to do', async (minutes) => {
+  const spec = singleNodeLab()
+  const clusters = spec.clusters.map((cluster) => ({ ...cluster, initialUptimeMs: minutes * MINUTE_MS }))
+  const { site, options } = await openWithService({ ...spec, clusters })
+  const { output } = await site.setup(undefined, { ...options, ...ONLY_PROXMOX }, [...SAVE, [ACT, true]])
+  const ending = output.split('\n').slice(-6).join('\n')
+  expect(ending).toMatch(/setup act.*\n +in an hour, .*hass \(100\).* not watched yet/)
+  expect(ending).not.toContain('(110)')
 })
 
 test('after a skipped scan, only a person’s `setup act` asks about the applications, and only once', async () => {

@@ -37,6 +37,7 @@ export type AlertServiceDeps = {
   readonly isLeader?: AlertPathDeps['isLeader']
   readonly remedies?: AlertPathDeps['remedies']
   readonly lacksAddress?: AlertPathDeps['lacksAddress']
+  readonly onTestRing?: AlertPathDeps['onTestRing']
   /** Sends an input to the core state machine. */
   readonly dispatch: (input: Input) => void
   readonly state: () => State
@@ -112,6 +113,7 @@ export class AlertService {
       isLeader: deps.isLeader,
       remedies: deps.remedies,
       lacksAddress: deps.lacksAddress,
+      onTestRing: deps.onTestRing,
       minuteOfDay,
       heartbeatsIn: this.#incomingHeartbeats,
       heartbeatsOut: () => this.#outgoingHeartbeats.status(),

@@ -5,6 +5,7 @@ import { findApiExposure } from '../../config/risks/plaintext.ts'
 import type { AlertingPath } from '../../core/audit/types.ts'
 import { isProgramInPath } from '../../io/process/in-path.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
+import { readTestRings } from '../../store/test-rings.ts'
 
 /** The values of TMPFS_MAGIC and RAMFS_MAGIC from statfs(2). */
 const MEMORY_FILESYSTEMS = new Set([0x01021994, 0x858458f6])
@@ -25,6 +26,7 @@ export function gatherAlertingPath(
     nowMs,
     ...listAlertingTargets(configuration),
     drill,
+    testRings: readTestRings(configuration.stateDirectory),
     hasFping: isProgramInPath('fping', process.env.PATH ?? ''),
     stateDirectory: configuration.stateDirectory,
     stateOnTmpfs: isOnMemoryFilesystem(configuration.stateDirectory),

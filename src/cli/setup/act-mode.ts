@@ -7,20 +7,19 @@ import type { SaveOptions } from './finish.ts'
 import { createSessionClient, requireRunningWatchdog } from './running-watchdog.ts'
 import type { SetupSession } from './session.ts'
 
-/** Only gaps are a reason to stay in dry-run mode. */
-function classifyRisk({ code, severity, isLimit }: RiskResponse) {
-  if (isLimit) return 'limits'
-  return severity === 'info' || code in RISK_CATALOG.guests || code === 'one-channel' ? 'offers' : 'gaps'
+/** Only gaps are a reason to stay in dry-run mode. The other risks are limits of the installation, or offers. */
+function isGap({ code, severity, isLimit }: RiskResponse): boolean {
+  return !isLimit && severity !== 'info' && !(code in RISK_CATALOG.guests) && code !== 'one-channel'
 }
 
 /**
- * Prints the record of dry-run mode, the limits of the installation, and the unfinished setup tasks, such as unverified
- * outlets. Then it turns off dry-run mode in the draft configuration.
+ * Prints the record of dry-run mode, and the unfinished setup tasks, such as unverified outlets. Then it turns off
+ * dry-run mode in the draft configuration.
  * Returns the question with which the user confirms that change before it is saved.
  */
 export async function turnOffDryRun(
   session: SetupSession,
-): Promise<Pick<SaveOptions, 'question' | 'confirmByDefault'>> {
+): Promise<Pick<SaveOptions, 'question' | 'confirmByDefault' | 'explainedText'>> {
   const { dialogue, draft } = session
   const status = await requireRunningWatchdog(session)
   const reply = await createSessionClient(session).call('dryRunRecord')
@@ -28,37 +27,32 @@ export async function turnOffDryRun(
   if (!reply.ok) dialogue.print('warning', `The record of dry-run mode could not be read. ${reply.sentence}`)
   if (record !== undefined)
     dialogue.print('plain', [record.summary, ...record.decisions.map((line) => `  ${line}`)].join('\n'))
-  const {
-    gaps = [],
-    limits = [],
-    offers = [],
-  } = Object.groupBy(
-    listOpenRisks(status).filter(({ code }) => code !== 'dry-run'),
-    classifyRisk,
-  )
+  const risks = listOpenRisks(status).filter(({ code }) => code !== 'dry-run')
+  const gaps = risks.filter(isGap)
   const adaptCommand = (command: string) => {
     const [, args] = /^(?:sudo )?proxmox-watchdog (.*)/.exec(command) ?? []
     return args === undefined ? command : session.command(args)
   }
-  const formatRisks = (title: string, entries: typeof gaps) =>
-    [
-      title,
-      ...entries.map((risk) => formatRisk(risk) + (risk.command ? `\n    ${adaptCommand(risk.command)}` : '')),
-    ].join('\n')
-  if (limits.length > 0)
+  const gapLines = gaps.map((risk) => formatRisk(risk) + (risk.command ? `\n    ${adaptCommand(risk.command)}` : ''))
+  if (gaps.length > 0) dialogue.print('warning', ['The following still need attention:', ...gapLines].join('\n'))
+  else dialogue.print('good', 'Nothing is left to set up before act mode.')
+  if (risks.length > gaps.length)
     dialogue.print(
       'plain',
-      formatRisks('This installation has limits, which are no reason to stay in dry-run:', limits),
+      `What else is not protected yet is no reason to stay in dry-run. To see it, run: ${session.command('status --all')}`,
     )
-  if (offers.length > 0) dialogue.print('plain', formatRisks('These steps are optional:', offers))
-  if (gaps.length > 0) dialogue.print('warning', formatRisks('The following still need attention:', gaps))
-  else dialogue.print('good', 'Nothing is left to set up before act mode.')
   if (session.configuration().mode === 'act') dialogue.print('plain', 'The watchdog is already in act mode.')
   else dialogue.print('plain', describeActMode(session.configuration()))
+  const isOnlyChange = draft.text() === session.installation.original
   draft.set(['mode'], 'act')
+  const explainedText = isOnlyChange && dialogue.isAttended ? draft.text() : undefined
   // A missing heartbeat deserves its warning, but makes no repair less safe.
   const isReady = gaps.every(({ code }) => code === 'nobody-outside')
-  return { question: `Allow the watchdog to take action${isReady ? '' : ' anyway'}?`, confirmByDefault: isReady }
+  return {
+    question: `Allow the watchdog to take action${isReady ? '' : ' anyway'}?`,
+    confirmByDefault: isReady,
+    explainedText,
+  }
 }
 
 /** Names what the owner is about to allow on this site. */

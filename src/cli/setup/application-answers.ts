@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises'
 import type { GuestApplicationsView } from '../../api/applications.ts'
-import { formatCount } from '../../core/format.ts'
+import { resolveRunsIn } from '../../config/runs-in.ts'
+import { formatCount, formatShortList } from '../../core/format.ts'
 import { DNS_RESTART_RULE, describeUnanswered } from '../../core/guests/applications/wording.ts'
 import { MINUTE_MS } from '../../core/time.ts'
 import type { Client, Reply } from '../client.ts'
@@ -10,6 +11,7 @@ import type { SetupSession } from './session.ts'
 
 /** The scan does not end while Proxmox cannot be read. */
 const MAX_WAIT_MS = 6 * MINUTE_MS
+const MAX_NAMED_GUESTS = 10
 
 const toGuestKey = ({ cluster, guest }: GuestApplicationsView) => `${cluster}/${guest}`
 
@@ -36,13 +38,16 @@ export async function askAboutApplications(session: SetupSession): Promise<void>
     )
   const { guests } = reply.value
   const applications = guests.flatMap((view) => view.applications)
-  if (isScanning && applications.length === 0)
-    dialogue.print('warning', `No application has been found yet, and the page says why. ${later}`)
-  if (applications.some(({ state }) => state === 'learning'))
-    dialogue.print(
-      'warning',
-      `Some applications are new, or their guests have just booted. They are watched after an hour. ${later}`,
+  const youngGuests = guests
+    .filter((view) => isTooYoung(view) && !isOwnGuest(session, view))
+    .map((view) => labelGuest(session, view))
+  if (youngGuests.length > 0)
+    session.suggestedCommands.set(
+      'setup act',
+      `in an hour, asks which applications in ${formatShortList(youngGuests, MAX_NAMED_GUESTS)} should ring. They are not watched yet, because they must first run for an hour. Then they only warn until you choose.`,
     )
+  else if (isScanning && applications.length === 0)
+    dialogue.print('warning', `No application has been found yet, and the page says why. ${later}`)
   const unanswered = guests.filter((view) => view.applications.some(({ isUnanswered }) => isUnanswered))
   if (unanswered.length === 0) return
   // An owner who leaves at the second question is asked both again.
@@ -54,6 +59,17 @@ export async function askAboutApplications(session: SetupSession): Promise<void>
   if (restarted.length === 0) return
   const consent = await client.call('allowRestarts', { body: { guests: restarted, by } })
   printReply(session, consent, `${formatCount(restarted.length, 'guest')} may be restarted in act mode.`)
+}
+
+/** The first scan skips guests that have been running for less than an hour, so their turn comes later. */
+function isTooYoung({ notWatched, applications }: GuestApplicationsView): boolean {
+  return notWatched?.code === 'unread' || applications.some(({ state }) => state === 'learning')
+}
+
+/** The installer's container is always young, and its only application is the watchdog's page. */
+function isOwnGuest(session: SetupSession, { cluster, guest }: GuestApplicationsView): boolean {
+  const [, vmid] = guest.split('/')
+  return [vmid, `${cluster}/${vmid}`].includes(resolveRunsIn(session.configuration()))
 }
 
 /** An owner who has left at a list of ticks could think that they count. */

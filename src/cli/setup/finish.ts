@@ -9,6 +9,7 @@ import { formatList } from '../../core/format.ts'
 import type { RiskCode } from '../../core/risk-catalog/catalog.ts'
 import { describeRisk } from '../../core/risk-catalog/risk.ts'
 import type { ExitStatus } from '../exit-codes.ts'
+import { recordTestRings } from './channels/test-messages.ts'
 import { SetupAbortedError } from './dialogue.ts'
 import { passSettingsToNodes } from './node-package.ts'
 import { requireProtectedOutlets } from './outlets.ts'
@@ -42,6 +43,8 @@ export type SaveOptions = {
   readonly previousConfiguration: Configuration
   /** Overrides the default confirmation prompt for writing the changes. */
   readonly question?: string
+  /** The text of a configuration whose change has been explained in words, so that it needs no diff. */
+  readonly explainedText?: string
   /** Whether pressing Enter writes the changes. */
   readonly confirmByDefault: boolean
   /** Runs work that must not be interrupted halfway. */
@@ -77,7 +80,7 @@ export async function saveChanges(session: SetupSession, saveOptions: SaveOption
   const willStart = installation.kind === 'service' && options.start !== false && !wasRunning
   requireProtectedOutlets(session)
   await refuseToAbandonWork(session, saveOptions.previousConfiguration)
-  if (isChanged || session.login !== undefined) showChanges(session, saveOptions.previousConfiguration)
+  if (isChanged || session.login !== undefined) showChanges(session, saveOptions)
   else dialogue.print('plain', 'The configuration is unchanged.')
   await showPrivileges(session, saveOptions.previousConfiguration)
   if (isChanged || session.login !== undefined || willStart) {
@@ -107,6 +110,7 @@ export async function saveChanges(session: SetupSession, saveOptions: SaveOption
   if (writeResult.exit !== 'ok') return { exit: writeResult.exit, isApplied: false, isRunning: false }
   removePendingToken(installation, session.configuration())
   if (session.configuration().mode === 'act') markFirstSetupFinished(installation)
+  recordTestRings(session)
   for (const revoke of revocations) await revoke()
   const isOldTokenGone = await retireReplacedTokens(session, writeResult.usesOldConfiguration === true)
   await passSettingsToNodes(session, saveOptions.previousConfiguration)
@@ -137,11 +141,11 @@ export async function printEnding(session: SetupSession, ending: Ending, isRunni
   else if (hasNewUps && ups !== undefined) await showInitialPlan(session)
 }
 
-function showChanges(session: SetupSession, before: Configuration): void {
+function showChanges(session: SetupSession, { previousConfiguration: before, explainedText }: SaveOptions): void {
   const { dialogue, installation, login } = session
   const text = session.draft.text()
   const lines = diffLines(installation.original ?? '', text)
-  if (lines.length > 0) {
+  if (lines.length > 0 && text !== explainedText) {
     dialogue.print('plain', `${installation.original === undefined ? 'New file' : 'Changes to'} ${installation.file}:`)
     dialogue.print(
       'copy',

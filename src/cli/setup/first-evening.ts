@@ -38,7 +38,7 @@ export async function finishFirstSetup(session: SetupSession, options: FinishOpt
   }
   if (session.options.grantLater === true) {
     printSuggestedCommands(session)
-    session.dialogue.print('end', 'Saved. The last questions follow the grant of privileges (setup --after-grant).')
+    session.dialogue.print('end', 'Saved. A few more questions follow once the token has its privileges.')
     return exit
   }
   const lastExit = await askLastQuestions(reopenSession(session), options.runUninterrupted)

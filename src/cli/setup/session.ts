@@ -72,6 +72,8 @@ export class SetupSession {
   readonly assignedDevices = new Set<string>()
   /** The commands to suggest at the end, each with its purpose. */
   readonly suggestedCommands = new Map<string, string>()
+  /** The channels whose test ring has reached the owner. */
+  readonly rungChannels = new Set<string>()
   /** The host on which `setup` is running, either directly or inside a guest. */
   localHostName: string | undefined
   /** The web UI account to create when the changes are saved. */

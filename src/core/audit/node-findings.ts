@@ -37,8 +37,8 @@ type NodeRef = { readonly cluster: string; readonly node: string }
 
 /**
  * Returns the finding for a node where HA is inactive but the watchdog device is still open (the Proxmox default). If
- * the cluster has HA services, the finding is informational, because HA will use the device again. Otherwise the open
- * device is an unnecessary risk.
+ * the cluster has HA services, the finding is informational, because HA will use the device again. The same goes for a
+ * node that needs a hardware timer. Otherwise the open device is an unnecessary risk.
  *
  * `hasClient` is true if a client is connected to watchdog-mux. Because HA is inactive on this node, that client is
  * assumed to be the HA manager.
@@ -61,10 +61,11 @@ function openWatchdogDeviceFinding(
   const sentence = `watchdog-mux on ${node} holds ${describeWatchdogDevice(facts)} open, and ${usageText}.`
   if (hasHaServices || timer === 'proved') return createRisk('time-bomb', sentence, { ...scope, severity: 'info' })
   // Disarming would also stop a hardware timer, which may be all that ends a hang.
-  const remedy =
-    timer === 'needed' || usesSoftdog(facts) === false
-      ? `Keep it running, so that a hardware timer can reset the node after a hang: see proxmox-watchdog node-watchdog hardware ${node}.`
-      : `${isSingleNode ? 'To close it' : 'If you do not use HA'}, run proxmox-watchdog node-watchdog disarm ${node} --for-good. Otherwise never kill or stop watchdog-mux.`
+  if (timer === 'needed' || usesSoftdog(facts) === false) {
+    const remedy = `Keep it running, so that a hardware timer can reset the node after a hang: see proxmox-watchdog node-watchdog hardware ${node}.`
+    return createRisk('time-bomb', sentence, { ...scope, severity: 'info', remedy })
+  }
+  const remedy = `${isSingleNode ? 'To close it' : 'If you do not use HA'}, run proxmox-watchdog node-watchdog disarm ${node} --for-good. Otherwise never kill or stop watchdog-mux.`
   return createRisk('time-bomb', sentence, { ...scope, remedy })
 }
 

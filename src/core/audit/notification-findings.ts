@@ -8,7 +8,10 @@ import type { AlertingPath, AlertingTargets } from './types.ts'
 /** Checks that alerts would reach a user, and that a failure of the watchdog itself would be noticed. */
 export function notificationFindings(path: AlertingPath, map: DependencyMap): readonly Risk[] {
   return [
-    ...listChannelRisks(path),
+    // A failed drill stops the heartbeat, so its service tells the owner about a broken channel.
+    ...listChannelRisks(path).map((risk) =>
+      risk.code === 'one-channel' && path.heartbeats.length > 0 ? { ...risk, severity: 'info' as const } : risk,
+    ),
     ...listHostedMonitorRisks(path, map),
     ...drillFindings(path),
     ...localMachineFindings(path),
@@ -47,10 +50,11 @@ export function listHostedMonitorRisks(targets: AlertingTargets, map: Dependency
   return [createRisk('nobody-outside', sentence, { remedy: 'Add a heartbeat to a service outside this site.' })]
 }
 
-function drillFindings({ drill, nowMs, channels: names }: AlertingPath): Risk[] {
+function drillFindings({ drill, testRings = {}, nowMs, channels: names }: AlertingPath): Risk[] {
   if (drill === undefined || names.length === 0) return []
   if (drill.lastOk === false) return [createRisk('drill-failed', 'The last alert delivery drill failed.')]
-  if (drill.lastOkMs !== undefined && nowMs - drill.lastOkMs <= 7 * DAY_MS) return []
+  const isRecent = (atMs: number | undefined) => atMs !== undefined && nowMs - atMs <= 7 * DAY_MS
+  if (isRecent(drill.lastOkMs) || names.every((name) => isRecent(testRings[name]))) return []
   const sentence =
     drill.lastOkMs === undefined
       ? 'The notification channels have not been tested with a drill yet.'

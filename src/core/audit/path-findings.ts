@@ -50,7 +50,8 @@ function colocationFindings(input: AuditInput): Risk[] {
     createRisk('runs-on-cluster', sentence, {
       cluster,
       node,
-      ...(hasExternalMonitor ? {} : { severity: 'critical' }),
+      // The installer puts it there, and only another machine would change that.
+      severity: hasExternalMonitor ? 'info' : 'critical',
       remedy,
     }),
   ]

@@ -58,6 +58,8 @@ export type AlertingPath = {
   readonly heartbeats: readonly string[]
   readonly hasRelay: boolean
   readonly drill?: { readonly lastMs?: number; readonly lastOk?: boolean; readonly lastOkMs?: number }
+  /** The time of each channel's last successful test ring. */
+  readonly testRings?: Readonly<Record<string, number>>
   readonly hasFping: boolean
   readonly stateDirectory: string
   readonly stateOnTmpfs: boolean

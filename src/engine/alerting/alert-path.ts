@@ -134,6 +134,7 @@ export class AlertPath implements Alerting {
         testMessageSender: this.#testMessageSender,
         random,
         observe,
+        onTestRing: deps.onTestRing,
         localMinuteOfDay,
       },
       deps.drill,

@@ -73,6 +73,8 @@ export type AlertPathDeps = {
   readonly remedies?: () => GuestRemedies | undefined
   /** Reports whether a channel's name cannot be resolved. Its failures then say nothing about the internet uplink. */
   readonly lacksAddress?: (channel: string) => boolean
+  /** Is called when a channel has accepted a test ring. */
+  readonly onTestRing?: (channel: string) => void
   readonly onObservation: (observation: AlertingObservation) => void
   readonly log: (level: LogLevel, sentence: string) => void
 }

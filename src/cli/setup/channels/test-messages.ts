@@ -7,6 +7,7 @@ import { stripFinalPeriod } from '../../../core/format.ts'
 import { markNewRing } from '../../../core/problems/posting/ring-modes.ts'
 import type { ChannelTestOptions } from '../../../ports/alerting.ts'
 import type { SendOutcome } from '../../../ports/notifier.ts'
+import { recordTestRing } from '../../../store/test-rings.ts'
 import type { SetupSession } from '../session.ts'
 
 export const SEND_TIMEOUT_MS = 60_000
@@ -69,17 +70,23 @@ export async function offerTestRing(session: SetupSession, names: readonly strin
 
 /** Asks about the ring that a new channel has accepted as its test, and returns whether that has arrived. */
 export async function confirmFirstRing(session: SetupSession, name: string, advice: string): Promise<boolean> {
-  const result = await askAboutRing(session, advice)
+  const result = await askAboutRing(session, name, advice)
   if (result === 'silent') await ringAgain(session, name, advice)
   return result !== 'lost'
 }
 
-async function askAboutRing({ dialogue }: SetupSession, advice: string): Promise<RingResult> {
+async function askAboutRing(
+  { dialogue, rungChannels }: SetupSession,
+  name: string,
+  advice: string,
+): Promise<RingResult> {
   const result = await dialogue.select('A test ring was sent. Did your phone sound?', [
     { value: 'sounded', label: 'Yes' },
     { value: 'silent', label: 'It arrived without a sound' },
     { value: 'lost', label: 'Nothing arrived' },
   ])
+  if (result === 'lost') rungChannels.delete(name)
+  else rungChannels.add(name)
   if (result === 'sounded') dialogue.print('plain', `Make sure that it also sounds at night. ${advice}`)
   if (result === 'silent') dialogue.print('plain', `Check that it is not muted. ${advice}`)
   return result
@@ -87,7 +94,7 @@ async function askAboutRing({ dialogue }: SetupSession, advice: string): Promise
 
 async function ring(session: SetupSession, name: string, advice: string): Promise<RingResult> {
   const outcome = await sendTestMessage(session, name, { ring: true })
-  if (outcome.ok) return askAboutRing(session, advice)
+  if (outcome.ok) return askAboutRing(session, name, advice)
   session.dialogue.print('error', `The ring was not accepted: ${stripFinalPeriod(outcome.sentence)}.`)
   return 'lost'
 }
@@ -103,4 +110,17 @@ async function ringAgain(session: SetupSession, name: string, advice: string): P
 
 export function suggestRingingLater({ suggestedCommands }: SetupSession): void {
   suggestedCommands.set('alerts test --ring', 'shows whether a failure would wake you')
+}
+
+/** Lets the audit know of the rings that have arrived. Call it once their channels have been saved. */
+export function recordTestRings(session: SetupSession): void {
+  if (session.rungChannels.size === 0) return
+  const { stateDirectory } = session.configuration()
+  try {
+    session.installation.ensureStateDirectory(stateDirectory)
+  } catch {
+    // The watchdog reports a state directory that it cannot use.
+    return
+  }
+  for (const name of session.rungChannels) recordTestRing(stateDirectory, name, Date.now())
 }

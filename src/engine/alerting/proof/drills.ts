@@ -20,6 +20,7 @@ export type DrillDeps = {
   readonly testMessageSender: TestMessageSender
   readonly random: () => number
   readonly observe: (observation: AlertingObservation) => void
+  readonly onTestRing?: (channel: string) => void
   readonly localMinuteOfDay: (wallMs: number) => number
 }
 
@@ -105,7 +106,7 @@ export class DrillRunner {
     this.#sleeper.wake()
   }
 
-  /** Sends a test message. Unlike a drill, it is tried only once and its result is not stored. */
+  /** Sends a test message. Unlike a drill, it is tried only once, and a failure raises no alert. */
   async test(channel: string | undefined, options: ChannelTestOptions = {}): Promise<readonly ChannelTestResult[]> {
     return Promise.all(this.#channels(channel).map((name) => this.#testChannel(name, options)))
   }
@@ -117,7 +118,9 @@ export class DrillRunner {
     if (ring !== true || advice === undefined) return testMessageSender.sendToChannel(channel, message, 1)
     const testRing = markNewRing(setup().policy, toTestRing(message), true)
     const result = await testMessageSender.sendToChannel(channel, testRing, 1)
-    return result.ok ? { ...result, ring: { advice } } : result
+    if (!result.ok) return result
+    this.#deps.onTestRing?.(channel)
+    return { ...result, ring: { advice } }
   }
 
   async #run(): Promise<void> {

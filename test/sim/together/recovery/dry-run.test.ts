@@ -91,7 +91,7 @@ deepTest.each(['none', 'one'] as const)(
       await wait(10)
     }
     const output = await runSetupAct(site)
-    expect(output).toMatch(/no reason to stay in dry-run:.*If pve1 hangs, it cannot be power-cycled/s)
+    expect(output).toMatch(/no reason to stay in dry-run.*status --all/)
     expect(output).toContain('Nothing is left to set up before act mode.')
     expect(output).toContain('Allow the watchdog to take action?')
     expect(cuts()).toEqual([])
