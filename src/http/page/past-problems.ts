@@ -28,7 +28,7 @@ export async function loadPastProblems(daemon: Daemon): Promise<PastProblems | u
   )
   const repairs = listRepairs(site, events, alerts)
   const problems = listPastProblems(stored.records, alerts, repairs).filter(({ endMs }) => endMs >= sinceWallMs)
-  return { problems: problems.slice(0, MAX_ROWS).map(toRow), repaired: summarizeRepairs(repairs, DAYS) }
+  return { problems: problems.slice(0, MAX_ROWS).map(toRow), repaired: summarizeRepairs(repairs, problems, DAYS) }
 }
 
 function toRow(problem: PastProblem): PastProblemRow {

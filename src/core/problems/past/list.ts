@@ -136,10 +136,12 @@ const REPAIRED_ALERTS: Readonly<Record<Repair['kind'], AlertNames>> = {
     'ProxmoxNetworkCardResetFailed',
   ],
   power: ['PowerFailureOver'],
+  order: listReportingAlerts(['stopped', 'frozen', 'stuck', 'hung', 'application-down']),
 }
 
 function isRepairOf(problem: PastProblem, { kind, subject, atMs }: Repair): boolean {
   if (!isDuring(problem, atMs, MINUTE_MS) || !problem.subjects.has(subject)) return false
+  if (kind === 'order' && (problem.record?.ending?.overMs ?? problem.endMs) - atMs > VERDICT_MS) return false
   if (kind === 'guest' && problem.cause.hosts !== undefined) return true
   return problem.alerts.some(({ name }) => REPAIRED_ALERTS[kind].includes(name))
 }

@@ -64,7 +64,19 @@ test.each<[string, number, Event[], ProblemAlert?]>([
   ],
   ['a service that dies again', 0, [event(0, 'service-started')], alert('PveServiceDown', 1)],
 ])('%s counts as %i repairs', (_, count, events, setback) => {
-  expect(listRepairs(site, events, setback ? [setback] : [])).toHaveLength(count)
+  const repairs = listRepairs(site, events, setback ? [setback] : [])
+  expect(repairs.filter(({ kind }) => kind !== 'order')).toHaveLength(count)
+})
+
+test.each<[string, number[], Event[]]>([
+  ['works', [0], []],
+  ['fails', [], [event(0, 'guest-order-failed')]],
+  ['is refused', [], [event(0, 'guest-not-restarted')]],
+  ['does not help', [], [event(10, 'guest-restart-failed')]],
+  ['fails and is repeated', [5], [event(0, 'guest-order-failed'), event(5, 'guest-order')]],
+])('of an order that %s, those at the minutes %j count', (_, minutes, later) => {
+  const repairs = listRepairs(site, [event(0, 'guest-order'), ...later], [])
+  expect(repairs.map(({ atMs }) => atMs / MINUTE_MS)).toEqual(minutes)
 })
 
 test.each([

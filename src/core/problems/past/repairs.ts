@@ -7,7 +7,7 @@ import type { Event } from '../../state/types.ts'
 import { MINUTE_MS } from '../../time.ts'
 import type { ProblemAlert, Site } from '../types.ts'
 
-// This file finds in the event history what the watchdog has done unasked, and with success.
+// This file finds in the event history what the watchdog has done with success, unasked or at an operator's request.
 
 export const REPAIR_EVENT_CODES = [
   'outlets-off',
@@ -22,6 +22,8 @@ export const REPAIR_EVENT_CODES = [
   'proof-ended',
   'guest-started',
   'guest-order',
+  'guest-order-failed',
+  'guest-not-restarted',
   'guest-recovering',
   'guest-recovery-failed',
   'guest-restarting',
@@ -35,7 +37,7 @@ export const REPAIR_EVENT_CODES = [
   'power-outage-over',
 ] as const satisfies readonly EventCode[]
 
-export type RepairKind = 'host' | 'guest' | 'reset' | 'application' | 'service' | 'network' | 'power'
+export type RepairKind = 'host' | 'guest' | 'reset' | 'application' | 'service' | 'network' | 'power' | 'order'
 /** `subject` is a host, or a guest such as `main/qemu/100`. It is empty for the whole site. */
 export type Repair = { readonly kind: RepairKind; readonly subject: string; readonly atMs: number }
 
@@ -60,6 +62,7 @@ const RULES: Partial<Record<EventCode, { kind: RepairKind; hasHelped: (attempt: 
   'guest-started': { kind: 'guest', hasHelped: hasStartHelped },
   'guest-recovering': { kind: 'reset', hasHelped: hasResetHelped },
   'guest-restarting': { kind: 'application', hasHelped: hasRestartHelped },
+  'guest-order': { kind: 'order', hasHelped: wasOrderCarriedOut },
   'service-started': { kind: 'service', hasHelped: hasServiceStayedUp },
   // The node reports these only after it has checked the result.
   'network-rescued': { kind: 'network', hasHelped: () => true },
@@ -164,6 +167,20 @@ function hasRestartHelped(attempt: Attempt): boolean {
     endsMs !== undefined &&
     !isFollowedByEvent(attempt, ['guest-restart-failed', 'applications-changed'], endsMs - wallMs + MINUTE_MS)
   )
+}
+
+const ORDER_FAILURES: readonly EventCode[] = [
+  'guest-order-failed',
+  'guest-not-restarted',
+  'guest-restart-failed',
+  'guest-recovery-failed',
+]
+
+/** An order counts as a repair only if its problem ends soon afterwards, which `listPastProblems` checks. */
+function wasOrderCarriedOut(attempt: Attempt): boolean {
+  const next = attempt.later.findIndex(({ code }) => code === 'guest-order')
+  const later = next === -1 ? attempt.later : attempt.later.slice(0, next)
+  return !isFollowedByEvent({ ...attempt, later }, [...ORDER_FAILURES, 'applications-changed'], VERDICT_MS)
 }
 
 function hasServiceStayedUp(attempt: Attempt): boolean {

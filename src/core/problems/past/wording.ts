@@ -9,15 +9,16 @@ import type { PastProblem } from './list.ts'
 import type { Repair, RepairKind } from './repairs.ts'
 
 /** Each kind of repair has a noun for its subject, and a verb for its action. */
-const REPAIR_WORDS: Readonly<Record<RepairKind, { readonly noun: string; readonly action: string }>> = {
-  host: { noun: 'host', action: 'power-cycled' },
-  guest: { noun: 'guest', action: 'started' },
-  reset: { noun: 'hung VM', action: 'reset' },
-  application: { noun: 'application', action: 'restarted' },
-  service: { noun: 'service', action: 'started' },
-  network: { noun: 'network connection', action: 'reconnected' },
-  power: { noun: 'power failure', action: 'shut down safely' },
-}
+const REPAIR_WORDS: Readonly<Record<Exclude<RepairKind, 'order'>, { readonly noun: string; readonly action: string }>> =
+  {
+    host: { noun: 'host', action: 'power-cycled' },
+    guest: { noun: 'guest', action: 'started' },
+    reset: { noun: 'hung VM', action: 'reset' },
+    application: { noun: 'application', action: 'restarted' },
+    service: { noun: 'service', action: 'started' },
+    network: { noun: 'network connection', action: 'reconnected' },
+    power: { noun: 'power failure', action: 'shut down safely' },
+  }
 
 function countByKind(repairs: readonly Repair[]) {
   return Object.entries(REPAIR_WORDS).flatMap(([kind, { noun, action }]) => {
@@ -26,19 +27,27 @@ function countByKind(repairs: readonly Repair[]) {
   })
 }
 
-export function summarizeRepairs(repairs: readonly Repair[], days: number): string {
+const hasOrder = ({ repairs }: PastProblem) => repairs.some(({ kind }) => kind === 'order')
+
+/** Counts what the watchdog has repaired by itself, and then the problems that were cured with its buttons. */
+export function summarizeRepairs(repairs: readonly Repair[], problems: readonly PastProblem[], days: number): string {
   const counts = countByKind(repairs)
   const things = counts.flatMap(({ kind, amount }) => (kind === 'power' ? [] : amount))
   const clauses = [
     ...(things.length === 0 ? [] : [`brought back ${formatList(things)}`]),
     ...counts.flatMap(({ kind, amount }) => (kind === 'power' ? `handled ${amount}` : [])),
   ]
-  return `In ${days} days, the watchdog ${clauses.join(', and ') || 'made no repairs'}.`
+  const own = clauses.join(', and ')
+  const { length } = problems.filter(hasOrder)
+  if (length === 0) return `In ${days} days, the watchdog ${own || 'made no repairs'}.`
+  const ordered = `fixed ${formatCount(length, 'problem')} at your request`
+  return own ? `In ${days} days, the watchdog ${own}. It also ${ordered}.` : `In ${days} days, the watchdog ${ordered}.`
 }
 
 /** Names the watchdog's main part in a problem, such as `started 2 guests`. */
-export function describeOwnPart({ repairs }: PastProblem): string | undefined {
-  const [first] = countByKind(repairs)
+export function describeOwnPart(problem: PastProblem): string | undefined {
+  const [first] = countByKind(problem.repairs)
+  if (first === undefined && hasOrder(problem)) return 'fixed at your request'
   return first?.kind === 'guest' ? `${first.action} ${first.amount}` : first?.action
 }
 

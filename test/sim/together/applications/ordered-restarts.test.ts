@@ -83,7 +83,10 @@ deepTest('an order replaces an announced restart, and does not count as a repair
   expect(requests()).toEqual(['reboot'])
   await wait(8)
   expect([levels(), requests()]).toEqual([['WARNING', 'RESOLVED'], ['reboot']])
-  expect((await ask(loadPastProblems)).repaired).toContain('no repairs')
+  expect(await ask(loadPastProblems)).toMatchObject({
+    problems: [{ repair: 'fixed at your request' }],
+    repaired: 'In 30 days, the watchdog fixed 1 problem at your request.',
+  })
 })
 
 test('an ordered restart that does not help rings again, and can be ordered again', async () => {
@@ -172,7 +175,7 @@ deepTest('the dialog warns of each harm, and neither those nor dry-run mode refu
   )
   act('guest-pending', { devices: { usb0: 'host=1-2' } })
   expect((await preview()).against).toEqual(
-    [/pending changes/, /503 from port 8096/, /the name server/, /provides-proxy/, /answers: port 81/, /Dry-run/].map(
+    [/pending changes/, /503 from port 8096/, /the name server/, /provides-proxy/, /answers: .*port 81/, /Dry-run/].map(
       (pattern) => expect.stringMatching(pattern),
     ),
   )

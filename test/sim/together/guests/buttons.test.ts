@@ -71,7 +71,10 @@ deepTest('"Reset VM" cures a hung VM in dry-run, can be replayed, and is not a r
   expect(await readCard()).toMatchObject({ remedy: undefined, detail: expect.stringContaining('is being reset') })
   await wait(22)
   expect([rings().length, guestPosts().at(-1)]).toEqual([1, expect.stringContaining('RESOLVED')])
-  expect((await ask(loadPastProblems)).repaired).toContain('no repairs')
+  expect(await ask(loadPastProblems)).toMatchObject({
+    problems: [{ repair: 'fixed at your request' }],
+    repaired: 'In 30 days, the watchdog fixed 1 problem at your request.',
+  })
   const text = String(await daemon().supportFile({ sinceMs: 0, untilMs: daemon().now().wallMs }))
   expect(parseSupportFile(JSON.parse(text)).file.decisions.map(replayDecision)).toMatchObject([
     { isSame: true, replayed: [{ code: 'guest-recovering' }] },
