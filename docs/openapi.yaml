@@ -261,6 +261,13 @@ paths:
                         state: { type: string, description: "`on`, `partial`, `watched` (only reported), `dry-run`, `paused`, `blocked`, `off` or `unknown`" }
                         sentence: { type: string }
                         command: { description: "the command that turns on what is missing, or explains what blocks it", type: string }
+                        omission:
+                          description: why a further repair, such as the reset of hung VMs, would not be made
+                          type: object
+                          properties:
+                            sentence: { type: string }
+                            command: { type: string }
+                          required: [ sentence ]
                       required: [ area, state, sentence ]
                   inspectedRisks:
                     description: the further risks that the latest audit, report and reload have found; only on the Unix socket

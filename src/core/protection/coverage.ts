@@ -21,6 +21,8 @@ export type Coverage = {
   readonly sentence: string
   /** The arguments of the proxmox-watchdog command that turns on what is missing, or explains what blocks it. */
   readonly command?: string
+  /** Says why a second kind of repair would not be made. It does not affect `state`. */
+  readonly omission?: Pick<Coverage, 'sentence' | 'command'>
 }
 
 /** A guest or a host. `gap` says why it would not be repaired. */

@@ -30,8 +30,10 @@ const API_DAEMONS = 'pveproxy and the other API services'
 export function assessGuests(inputs: ProtectionInputs): Coverage {
   if (inputs.clusters.length === 0) return NO_PROXMOX
   const starts = assessGuestStarts(inputs)
-  const resetsVms = inputs.clusters.some((context) => resetsHungVms(inputs, context))
-  return resetsVms ? addRepair(starts, 'Hung VMs are reset.') : starts
+  const gaps = inputs.clusters.flatMap((context) => listResetGaps(inputs, context))
+  if (gaps.includes(undefined)) return addRepair(starts, 'Hung VMs are reset.')
+  const gap = gaps.find((each) => each !== NO_AGENT && each !== EXEMPT) ?? gaps[0]
+  return gap === undefined ? starts : { ...starts, omission: { sentence: gap.sentence, command: gap.command } }
 }
 
 function assessGuestStarts(inputs: ProtectionInputs): Coverage {
@@ -77,16 +79,40 @@ function listGuests(inputs: ProtectionInputs, context: ClusterContext): Subject[
     .map((guest) => ({ name: guest.name, gap: findGap(guest) }))
 }
 
-function resetsHungVms(inputs: ProtectionInputs, context: ClusterContext): boolean {
-  const { optionalFeatures, privileges = {} } = context.evidence
-  if (!optionalFeatures?.includes(FEATURES['guest-recover'])) return false
-  const { cluster, nodes, guests } = context.model
+const NOT_RESET = 'The watchdog does not reset hung VMs.'
+const RESET_OFF: Coverage = {
+  state: 'off',
+  sentence: `${NOT_RESET} You can turn that on, but a reset loses the VM’s unsaved data.`,
+  command: 'setup proxmox --reset-hung-vms',
+}
+const NO_AGENT: Coverage = { state: 'off', sentence: `${NOT_RESET} It needs the QEMU guest agent to notice a hang.` }
+const EXEMPT: Coverage = { state: 'off', sentence: `${NOT_RESET} They are exempted by a tag.` }
+
+/** Says for each running VM why it would not be reset if it hung. The entry is undefined for a VM that would be. */
+function listResetGaps(inputs: ProtectionInputs, context: ClusterContext): (Coverage | undefined)[] {
+  const { optionalFeatures, privileges } = context.evidence
+  const { cluster, nodes, guests, trusted } = context.model
+  if (!trusted || privileges === undefined) return []
   const major = oldestMajorVersion(nodes.map(({ version }) => version))
   const holdGaps = mapHoldGaps(inputs, context, 'guest-recovery')
+  const findGap = (guest: GuestModel): Coverage | undefined => {
+    if (!optionalFeatures?.includes(FEATURES['guest-recover'])) return RESET_OFF
+    if (isExcludedFromRecovery(guest)) return EXEMPT
+    if (!guest.agent) return NO_AGENT
+    if (!hasPrivilegesOnGuest('guest-recover', guest.vmid, privileges, major)) {
+      const sentence = 'Hung VMs cannot be reset, because the API token lacks a privilege.'
+      return { state: 'blocked', sentence, command: 'proxmox check' }
+    }
+    const gap = holdGaps.get(guest.node)
+    if (gap?.state === 'dry-run') return { state: 'dry-run', sentence: 'Hung VMs would be reset.' }
+    return gap && { ...gap, sentence: `Hung VMs are not reset now. ${gap.sentence}` }
+  }
   return guests
-    .filter((guest) => guest.running && guest.agent && !isExcludedFromRecovery(guest))
-    .filter(({ id }) => !isWatchdogGuest(getDependencies(inputs.state), cluster, id))
-    .some(({ node, vmid }) => !holdGaps.get(node) && hasPrivilegesOnGuest('guest-recover', vmid, privileges, major))
+    .filter(
+      ({ id, type, running }) =>
+        type === 'qemu' && running && !isWatchdogGuest(getDependencies(inputs.state), cluster, id),
+    )
+    .map(findGap)
 }
 
 export function assessApplications(inputs: ProtectionInputs): Coverage {

@@ -3,10 +3,17 @@ import type { Status } from '../../api/status.ts'
 import { formatRisk, listOpenRisks } from '../../api/text/risks.ts'
 
 /** The risks that only say that a protection is off. */
-const OFF_RISKS: readonly string[] = ['no-proxmox', 'no-guest-restart', 'no-power-device', 'no-reset', 'dry-run']
+const OFF_RISKS: readonly string[] = [
+  'no-proxmox',
+  'no-guest-restart',
+  'no-vm-reset',
+  'no-power-device',
+  'no-reset',
+  'dry-run',
+]
 
 export function buildRiskRows(status: Status): RiskRow[] {
-  const commands = status.protection?.map(({ command }) => command) ?? []
+  const commands = status.protection?.flatMap(({ command, omission }) => [command, omission?.command]) ?? []
   return listOpenRisks(status).map((risk) => {
     const actions = listRemedyActions(status, risk.id)
     const command = actions.length > 0 ? undefined : risk.command

@@ -1,6 +1,6 @@
 import type { Protection } from '../../api/protection.ts'
 import { formatRootCommand } from '../../core/format.ts'
-import { UNREAD } from '../../core/protection/coverage.ts'
+import { type Coverage, UNREAD } from '../../core/protection/coverage.ts'
 import { assessHosts, assessPower } from '../../core/protection/hosts.ts'
 import { assessApplications, assessGuests, assessServices } from '../../core/protection/proxmox.ts'
 import type { Risk } from '../../core/risk-catalog/risk.ts'
@@ -25,15 +25,17 @@ export function listProtectionViews(daemon: Daemon, risks: readonly Risk[]): Pro
   const inputs = { state: daemon.state(), now: daemon.now(), clusters, risks }
   const { variables, lacksSudo } = inputs.state.policy
   const isStarting = elapsedMs(daemon.info.startedAt, inputs.now) < STARTING_MS
-  return Object.entries(AREAS).map(([area, assess]) => {
-    const coverage = assess(inputs)
-    const { remedy, command } = fitRemedyToVariables({ command: coverage.command }, variables)
-    const sentence = isStarting ? coverage.sentence.replace(UNREAD.sentence, NOT_READ_YET) : coverage.sentence
+  const fitToMachine = (advice: Pick<Coverage, 'sentence' | 'command'>) => {
+    const { remedy, command } = fitRemedyToVariables({ command: advice.command }, variables)
+    const sentence = isStarting ? advice.sentence.replace(UNREAD.sentence, NOT_READ_YET) : advice.sentence
     return {
-      area,
-      state: coverage.state,
       sentence: remedy === undefined ? sentence : `${sentence} ${remedy}`,
       command: command && formatRootCommand(`proxmox-watchdog ${command}`, lacksSudo),
     }
+  }
+  return Object.entries(AREAS).map(([area, assess]) => {
+    const coverage = assess(inputs)
+    const omission = coverage.omission && fitToMachine(coverage.omission)
+    return { area, state: coverage.state, ...fitToMachine(coverage), omission }
   })
 }

@@ -83,7 +83,7 @@ function ProtectionList({ protection }: Pick<Overview, 'protection'>) {
   const commands = protection.map(({ state, command }) => (state === 'dry-run' ? undefined : command))
   return (
     <ul class="protection" aria-label="What is protected">
-      {protection.map(({ area, state, sentence, command }, index) => (
+      {protection.map(({ area, state, sentence, command, omission }, index) => (
         <li key={area}>
           <b>{capitalize(area)}</b> <Badge tone={STATE_TONES[state] ?? 'unknown'}>{state}</Badge>
           <div>
@@ -91,6 +91,12 @@ function ProtectionList({ protection }: Pick<Overview, 'protection'>) {
               <InlineText text={sentence} />
             </p>
             {command && commands.indexOf(command) === index && <pre>{command}</pre>}
+            {omission && (
+              <p class="dim">
+                <InlineText text={omission.sentence} />
+              </p>
+            )}
+            {omission?.command && !commands.includes(omission.command) && <pre>{omission.command}</pre>}
           </div>
         </li>
       ))}

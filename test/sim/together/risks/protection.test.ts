@@ -45,6 +45,31 @@ deepTest('an upgraded configuration gets the command for each repair, which the 
   expect(repeated.map(({ id }) => id)).toEqual(['no-reset', 'no-guest-restart'])
 })
 
+const AGENT = { agent: true }
+const RESETS = { guests: { restart: true, recover: true } }
+
+test.for([
+  [
+    { guests: { restart: true } },
+    AGENT,
+    'does not reset hung VMs. You can turn that on',
+    'setup proxmox --reset-hung-vms',
+  ],
+  [RESETS, AGENT, 'Hung VMs are reset.', undefined],
+  [{ ...RESETS, mode: 'dry-run' }, AGENT, 'Hung VMs would be reset.', undefined],
+  [RESETS, { agent: false }, 'needs the QEMU guest agent', undefined],
+] as const)('with %j and VMs with %j, the row for guests says "%s"', async ([sections, traits, text, command]) => {
+  const { site } = await openSite(LONE, ({ watchdog, cluster }) => {
+    Object.assign(watchdog, { sections })
+    for (const guest of cluster.guests) if (guest.id.startsWith('qemu/')) Object.assign(guest, traits)
+  })
+  const { protection, risks } = await createOverviewBuilder(site.watchdog.daemon)()
+  const [{ sentence, omission }] = protection
+  expect(omission?.sentence ?? sentence).toContain(text)
+  expect(omission?.command?.replace(/.*proxmox-watchdog /, '')).toBe(command)
+  expect(risks.filter(({ id, isRepeated }) => id === 'no-vm-reset' && !isRepeated)).toEqual([])
+})
+
 const STARTS = 'The watchdog restarts pvestatd, pvescheduler and qmeventd on 1 node.'
 const API = 'pveproxy and the other API services'
 
