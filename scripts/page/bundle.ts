@@ -9,7 +9,7 @@ import { build, type OutputChunk, type Plugin } from 'rolldown'
 import { renderRunbook } from './runbook.ts'
 
 const WEB_SOURCE_DIR = join(import.meta.dirname, '../../src/web')
-const RUNBOOK_FILE = join(import.meta.dirname, '../../docs/runbook.md')
+const MANUAL_DIR = join(import.meta.dirname, '../../docs')
 /**
  * This Brotli level compresses ten times as fast as the maximum level, with 10% larger output. Speed matters in a Git
  * checkout, because the page is bundled there on the first request.
@@ -98,10 +98,13 @@ function renderIndexHtml(entry: OutputChunk, stylePath: string): string {
     .replace('</head>', `${preloads}</head>`)
 }
 
+const readManualPage = (file: string) => readFileSync(join(MANUAL_DIR, file), 'utf8')
+const readManualTitle = (file: string) => /^# (.*)/m.exec(readManualPage(file))?.[1] ?? file
+
 function renderRunbookHtml(stylePath: string): string {
   return readFileSync(join(WEB_SOURCE_DIR, 'runbook.html'), 'utf8')
     .replace('"style.css"', `"${stylePath}"`)
-    .replace('</main>', () => `${renderRunbook(readFileSync(RUNBOOK_FILE, 'utf8'))}</main>`)
+    .replace('</main>', () => `${renderRunbook(readManualPage('runbook.md'), readManualTitle)}</main>`)
 }
 
 if (import.meta.main) {

@@ -4,9 +4,20 @@
 const LIST_MARKER = /^(?:\d+\.|-) /
 const INLINE_MARKUP = /`([^`]+)`|\*\*(.+?)\*\*|\*(\S.*?)\*|\[([^\]]+)\]\(([^)\s]+)\)/g
 
-/** Returns the HTML of the runbook. Each alert is a section whose ID is its name in lower case, as on GitHub. */
-export function renderRunbook(markdown: string): string {
-  const [introduction = '', ...sections] = markdown.split(/^## /m)
+const MANUAL_LINK = /\[([^\]]+)\]\((?!#|https:)([^)#\s]+)[^)\s]*\)/g
+const MANUAL_NOTE =
+  'The manual is in `/usr/share/doc/proxmox-watchdog/docs` if you have installed the package, and in the folder `docs` of the source code.'
+
+/**
+ * Returns the HTML of the runbook. Each alert is a section whose ID is its name in lower case, as on GitHub. The daemon
+ * does not serve the other pages of the manual, so a link to one of them gives its title, which `readTitle` returns.
+ */
+export function renderRunbook(markdown: string, readTitle: (file: string) => string): string {
+  const text = markdown.replace(MANUAL_LINK, (_, label: string, file: string) => {
+    const title = readTitle(file)
+    return label.toLowerCase() === title.toLowerCase() ? `“${title}” in the manual` : `${label} *(manual: “${title}”)*`
+  })
+  const [introduction = '', ...sections] = text.split(/^## /m)
   const alerts = sections.map((section) => {
     const [name = '', ...body] = section.split('\n')
     return { name: escapeHtml(name), id: toAnchorId(name), body: body.join('\n') }
@@ -14,6 +25,7 @@ export function renderRunbook(markdown: string): string {
   const index = alerts.map(({ name, id }) => `<li><a href="#${id}">${name}</a></li>`).join('')
   return [
     renderBlocks(introduction),
+    renderBlocks(MANUAL_NOTE),
     `<details><summary>All ${alerts.length} alerts</summary><ul class="index">${index}</ul></details>`,
     ...alerts.map(
       ({ name, id, body }) => `<section class="card" id="${id}"><h2>${name}</h2>${renderBlocks(body)}</section>`,
@@ -68,10 +80,7 @@ function renderMarkup(escaped: string): string {
     if (code !== undefined) return `<code>${code}</code>`
     if (strong !== undefined) return `<b>${renderMarkup(strong)}</b>`
     if (emphasis !== undefined) return `<i>${renderMarkup(emphasis)}</i>`
-    if (/^(?:#|https:)/.test(target)) return `<a href="${target}">${renderMarkup(label)}</a>`
-    // The daemon does not serve the other pages of the manual, so links to them are rendered as file names.
-    const file = target.replace(/#.*/, '')
-    return label === file ? `docs/${file}` : `${renderMarkup(label)} <span class="dim">(docs/${file})</span>`
+    return `<a href="${target}">${renderMarkup(label)}</a>`
   })
 }
 

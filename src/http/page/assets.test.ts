@@ -64,16 +64,19 @@ test('the runbook is served as a page without scripts, with a section for every 
   const html = await (await get('/runbook')).text()
   for (const name of Object.keys(BUILT_IN_ALERTS)) expect(html, name).toContain(`id="${name.toLowerCase()}"`)
   for (const [, anchor] of html.matchAll(/href="#([^"]+)"/g)) expect(html, anchor).toContain(`id="${anchor}"`)
-  expect(html.replace(/<(code|pre)>.*?<\/\1>/gs, '')).not.toMatch(/<script|`|\*\*|\]\(/)
+  expect(html.replace(/<(code|pre)>.*?<\/\1>/gs, '')).not.toMatch(/<script|\.md\b|`|\*\*|\]\(/)
+  // The runbook is the same on every machine, and many have no sudo.
+  expect(html).not.toContain('sudo proxmox-watchdog')
   expect((await get(`/${/href="(assets[^"]+)"/.exec(html)?.[1]}`)).status).toBe(200)
 })
 
 test('the runbook’s lists, code and links become HTML, and its text stays text', () => {
   const html = renderRunbook(
     '# Title\n\n## Down\n\nDo this:\n1. Run `a <b>`\n   **now**.\n2. See [up](#up) and [guards](codes.md#guards).',
+    () => 'Codes',
   )
   expect(html).toContain(
     '<section class="card" id="down"><h2>Down</h2><p>Do this:</p><ol start="1"><li>Run <code>a &lt;b&gt;</code> <b>now</b>.</li>' +
-      '<li>See <a href="#up">up</a> and guards <span class="dim">(docs/codes.md)</span>.</li></ol></section>',
+      '<li>See <a href="#up">up</a> and guards <i>(manual: “Codes”)</i>.</li></ol></section>',
   )
 })
