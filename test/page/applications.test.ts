@@ -67,7 +67,8 @@ test('a viewer sees the applications and the guests that are not watched, and ca
     .waitFor()
   expect(await button(page, /Let .* ring/).count()).toBe(0)
   await card(page, 'Not watched').locator('summary').click()
-  await shows(card(page, 'Not watched'), 'old (104) The guest is stopped.')
+  await shows(card(page, 'Not watched'), /^No application is watched in \d+ guests .*app3 \(102\)/)
+  expect(await row(card(page, 'Not watched'), 'old (104)').count()).toBe(0)
   await link(row(page, 'Immich'), 'c3 (103)').click()
   await shows(card(page, 'Applications'), /192.0.2.103.*Immich/)
   await button(page, /Details of Immich/).click()
@@ -82,6 +83,12 @@ test('a viewer sees the applications and the guests that are not watched, and ca
     const response = await page.request.post(new URL(path, site().url).href, { data: {} })
     expect(await response.text()).toContain('only operators')
   }
+})
+
+test('on a narrow phone, what a failure would lead to stands on one line beside its button', async () => {
+  const page = await visit('#/applications', { ...SCREENS.narrow, as: 'admin' })
+  const outlook = await row(page, 'Immich').getByText('Only warns').boundingBox()
+  expect(outlook?.height).toBeLessThan(30)
 })
 
 test('of 1,000 guests, only the rows near the screen are rendered, and a search finds the others', async () => {
