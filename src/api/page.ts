@@ -118,6 +118,8 @@ export type OverviewSections = {
     readonly stale: boolean
     /** The names of the notification channels through which a test alert can be sent. */
     readonly channels: readonly string[]
+    /** Says how to get to the shell in which the watchdog's commands work, if it runs in a container. */
+    readonly shellHint?: string
   }
   /**
    * The status of the power failure plan, or null if the plan is not running. `next` describes the next stage that is
@@ -514,6 +516,8 @@ export type SilenceRow = {
   readonly ends: ServerTimeMs
   /** A description of the ignored alert. It is set only for an ignore rule. */
   readonly ignored?: string
+  /** Set if the silence mutes a guest. */
+  readonly guest?: { readonly id: string; readonly name: string }
   readonly by: string
   readonly comment: string
 }
@@ -629,7 +633,7 @@ export type Action =
     }
   /** Ignores an alert for the subject `name`, or accepts a risk. */
   | { readonly order: 'ignore'; readonly id: number | string; readonly name?: string; readonly comment?: string }
-  | { readonly order: 'end-silence' | 'unignore'; readonly id: number }
+  | { readonly order: 'end-silence' | 'unignore' | 'unmute'; readonly id: number }
   | { readonly order: 'drill'; readonly channel?: string }
   | (NodeSelector & {
       readonly order: 'disarm'

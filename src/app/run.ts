@@ -7,6 +7,7 @@ import { formatProblems } from '../config/problem.ts'
 import { escapeInvisible } from '../core/escape.ts'
 import { openBreadcrumbFolder } from '../store/breadcrumbs.ts'
 import { loadConfiguration } from './configuration/load.ts'
+import { detectContainer } from './configuration/machine-facts.ts'
 import { readInChildProcess } from './configuration/read-in-child.ts'
 import { exitOnInternalError, forceExitAfter, ignoreOutputErrors } from './fatal-errors.ts'
 import { createLog, type Log } from './log.ts'
@@ -78,6 +79,7 @@ export async function runDaemon(options: DaemonRunOptions): Promise<ExitReason> 
     },
     clock: new SystemClock(),
     log,
+    container: detectContainer(),
     onFatal: () => exitRequest.resolve('late'),
   })
   if (!started.ok) {

@@ -8,6 +8,7 @@ import type { ConfigurationProblem } from '../config/problem.ts'
 import { formatDurationText } from '../core/format.ts'
 import type { HttpServers } from '../http/serve.ts'
 import type { Clock } from '../ports/clock.ts'
+import type { ContainerKind } from '../ports/daemon.ts'
 import { type BreadcrumbFolder, openBreadcrumbFolder } from '../store/breadcrumbs.ts'
 import type { StoreFailure } from '../store/failure.ts'
 import { acquireLock, acquireReadOnlyLock, type StateLock } from '../store/lock.ts'
@@ -40,6 +41,7 @@ export type StartOptions = {
   /** Overrides how nodes are accessed. The lab passes its simulated nodes here, so that the watchdog never runs ssh. */
   readonly nodeAccess?: ClusterClientsDeps['nodeAccess']
   readonly guestAccess?: GuestAccess
+  readonly container?: ContainerKind
   readonly onFatal: (sentence: string) => void
 }
 
@@ -215,6 +217,7 @@ async function createDaemon(
       pid: process.pid,
       configuration: configuration.file ?? 'environment',
       stateDirectory: configuration.stateDirectory,
+      container: options.container,
     },
     clock,
     store,

@@ -125,6 +125,8 @@ export type SupportRequest = {
   readonly withSentences?: boolean
 }
 
+export type ContainerKind = 'lxc' | 'docker' | 'podman' | 'kubernetes'
+
 export type DaemonInfo = {
   readonly version: string
   readonly startedAt: Instant
@@ -132,6 +134,8 @@ export type DaemonInfo = {
   /** The source of the configuration: an absolute path, or `environment`. */
   readonly configuration: string
   readonly stateDirectory: string
+  /** The innermost container in which the process runs, if any. */
+  readonly container?: ContainerKind
 }
 
 export type HostExplanation = {

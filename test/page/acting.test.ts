@@ -61,7 +61,7 @@ test('an action without a login asks for one, and runs only after the right pass
   expect(reported()).toContain('admin')
   expect(await page.evaluate(() => document.cookie)).toBe('')
   await act(card(page, 'Recovery'), 'Resume')
-  await shows(topBar(page), 'Armed')
+  await shows(topBar(page), 'Act mode')
 })
 
 test('through a proxy nothing is shown before login or after logout, and a viewer is offered no action', async () => {
@@ -105,20 +105,24 @@ test('an alert is acknowledged and silenced in the name of the logged-in user, a
   await act(alert, 'Acknowledge')
   await act(alert, 'Silence')
   await shows(alert, 'silenced · acknowledged by web:deputy')
-  await shows(card(page, 'Silences'), 'by web:deputy')
+  await shows(card(page, 'Silences'), /Pool tank is degraded.*by web:deputy/)
   await act(card(page, 'Silences'), 'End silence')
   await button(alert, 'Silence').waitFor()
   expect(await act(card(page, 'Channels'), 'Run a drill')).toContain('discord: ok')
 })
 
-test('a guest is muted on its screen, which shows the silence and ends it', async () => {
+test('a guest is muted on its screen, and the overview and the alerts name it and can unmute it', async () => {
   const page = await visit('#/guest/102', { ...SCREENS.phone, as: 'deputy' })
   await button(page, 'Mute').click()
   await shows(dialog(page), /Duration 1 hour 1 day 1 week What/i)
   await page.getByLabel('Duration').selectOption('1 day')
-  await confirm(page, 'Mute')
+  expect(await confirm(page, 'Mute')).toContain('Guest 102 is muted for 24 h')
   await shows(card(page, 'Muted'), /ends in (?:23 h|24 h|1 d).*by web:deputy/)
-  await act(card(page, 'Muted'), 'End silence')
+  await shows(card(await visit('#/alerts', { as: 'deputy' }), 'Silences'), /about app3 \(102\) is sent.*Unmute/)
+  const overview = await visit('', { ...SCREENS.phone, as: 'deputy' })
+  await button(card(overview, 'Muted'), 'Unmute').click()
+  await shows(dialog(overview), 'Alerts about app3 (102) will be sent again')
+  await confirm(overview, 'Unmute')
   await button(page, 'Mute').waitFor()
 })
 

@@ -17,6 +17,7 @@ import type { EventCode } from '../../src/core/codes.ts'
 import type { Event } from '../../src/core/state/types.ts'
 import { LAB_API_TOKEN, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab, startLab } from '../../src/lab/servers/index.ts'
 import { homeLabWithUps, type WorldSpec } from '../../src/lab/world/index.ts'
+import type { ContainerKind } from '../../src/ports/daemon.ts'
 import { paceFor } from '../e2e/site/slowness.ts'
 import { SteadyClock } from '../e2e/site/steady-clock.ts'
 import { until } from '../e2e/site/until.ts'
@@ -38,6 +39,8 @@ export type SiteOptions = {
   readonly spec?: WorldSpec
   /** Which of the proposals of `setup` apply. By default a cut stays long, so that a test has time to look at it. */
   readonly occasions?: readonly Occasion[]
+  /** The container in which the watchdog believes that it runs. */
+  readonly container?: ContainerKind
   readonly configure?: (configuration: Configuration, site: PageSite) => void | Promise<void>
 }
 
@@ -52,6 +55,7 @@ export class PageSite {
   readonly #clock: PacedClock
   readonly #baseClock: SteadyClock
   readonly #paths: LabPaths
+  #container: ContainerKind | undefined
   #started: StartedDaemon | undefined
 
   private constructor(
@@ -85,6 +89,7 @@ export class PageSite {
     pace = 15,
     spec = homeLabWithUps(),
     occasions = ['restarts-offered'],
+    container,
     configure,
   }: SiteOptions = {}): Promise<PageSite> {
     const network = await reserveSubnet()
@@ -96,6 +101,7 @@ export class PageSite {
     const lab = await startLab({ spec, ...time, network, ports: EPHEMERAL_PORTS, proxmox })
     const channel = await LabChannel.open(`${network}.250`)
     const site = new PageSite(lab, channel, clock, baseClock, `${network}.2`, occasions)
+    site.#container = container
     try {
       await configure?.(site.configuration, site)
       if (lab.applications().length > 0) site.#seedHistory()
@@ -126,6 +132,7 @@ export class PageSite {
     const started = await startDaemon({
       load,
       guestAccess,
+      container: this.#container,
       clock: this.#clock,
       log: createLog('silent'),
       onFatal: console.error,

@@ -2,11 +2,12 @@ import { expect, test } from 'vitest'
 import { singleNodeLab } from '../../src/lab/world/cluster/home-cluster.ts'
 import { accessibilityProblems } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
-import { button, card, shows, textOf, useSite } from './visits.ts'
+import { button, card, link, shows, textOf, useSite } from './visits.ts'
 
 const { visit, showsLater } = useSite({
   pace: 5,
   spec: singleNodeLab(),
+  container: 'lxc',
   configure: async (configuration, site) => {
     for (const host of configuration.hosts) delete host.power
     configuration.powerDevices = []
@@ -29,6 +30,15 @@ test('a standalone node without an outlet is shown what is protected, and nothin
   const request = { goal: 'disarmed', by: 'anna', reason: '', note: '' }
   await page.route('**/watchdog/work?*', (route) => route.fulfill({ json: { request, steps: [] } }))
   await button(card(page, 'Node watchdog'), 'Arm').waitFor()
+})
+
+test('a screen with commands says once how to enter the container, and one without commands does not', async () => {
+  const page = await visit('', SCREENS.phone)
+  const hints = page.getByText('pct enter')
+  await showsLater(card(page, 'Recovery'), /--start-failed-services.*To enter it, run pct enter/)
+  expect(await hints.count()).toBe(1)
+  await link(page, 'Guests').click()
+  await expect.poll(() => hints.count()).toBe(0)
 })
 
 test('the guests of a standalone node are listed with their disks, and without HA', async () => {

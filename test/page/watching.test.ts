@@ -17,7 +17,7 @@ const { site, visit, showsLater } = useSite({
 test('a healthy site shows its hosts, strip, cluster and UPS without a click or a login', async () => {
   const page = await visit()
   await shows(headline(page), HEALTHY)
-  await shows(topBar(page), 'Armed')
+  await shows(topBar(page), 'Act mode')
   await showsLater(row(card(page, 'Hosts'), 'pve2'), /up for \d+ d.*2 guests · 60\.0 W.*CPU \d+ %.*Memory \d+ %.*100 %/)
   await row(card(page, 'Hosts'), 'pve2')
     .getByRole('img', { name: 'No unplanned downtime in the last 30 days' })

@@ -3,6 +3,7 @@ import { isIP } from 'node:net'
 import { hostname, networkInterfaces, release } from 'node:os'
 import type { MachineFacts } from '../../config/risks/rule.ts'
 import { lacksSudo } from '../../io/process/in-path.ts'
+import type { ContainerKind } from '../../ports/daemon.ts'
 import { findButtonProblem, inspectButtons } from '../alerting/create-channels.ts'
 import { localTimeZone } from '../alerting/local-time.ts'
 import { parseUrlSettings, validateChannelUrl } from '../alerting/url-notifier.ts'
@@ -63,10 +64,18 @@ export function detectGuestType(): MachineFacts['guest'] {
   return isApplicationContainer() && release().endsWith('-pve') ? 'container' : undefined
 }
 
+/** Returns the innermost container in which this process runs. */
+export function detectContainer(): ContainerKind | undefined {
+  if (process.env.KUBERNETES_SERVICE_HOST !== undefined) return 'kubernetes'
+  if (readTextFile('/run/.containerenv') !== undefined) return 'podman'
+  if (readTextFile('/.dockerenv') !== undefined) return 'docker'
+  return readTextFile('/run/systemd/container') === 'lxc' ? 'lxc' : undefined
+}
+
 /** Reports whether Docker, Podman or Kubernetes runs this process. */
 export function isApplicationContainer(): boolean {
-  const hasMarkerFile = ['/.dockerenv', '/run/.containerenv'].some((file) => readTextFile(file) !== undefined)
-  return hasMarkerFile || process.env.KUBERNETES_SERVICE_HOST !== undefined
+  const container = detectContainer()
+  return container !== undefined && container !== 'lxc'
 }
 
 /**

@@ -2,6 +2,7 @@ import type { Delivery } from '../../core/alert-catalog/types.ts'
 import { listIncidentIds } from '../../core/alerts/delivery/events.ts'
 import { withoutProgress } from '../../core/alerts/delivery/outcome.ts'
 import { acknowledgeIncident, getAlertSummary } from '../../core/alerts/incidents/incident.ts'
+import { findMutedGuest } from '../../core/alerts/routing/guest-mute.ts'
 import { buildIgnoreRule, describeIgnoreRule, listChangedRules } from '../../core/alerts/routing/ignoring.ts'
 import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { describeMatchingAlerts, isIgnoreRule } from '../../core/alerts/routing/muting.ts'
@@ -71,14 +72,13 @@ export function executeSilence(tx: AlertTransaction, { matchers, forMs, by, comm
   const { rows, nowMs, effects } = tx
   const { id } = rows.insertSilence({ matchers, startsMs: nowMs, endsMs: nowMs + Math.round(forMs), by, comment })
   tx.afterCommit(() => effects.reevaluateMuting('firing'))
-  const matcherText = matchers.join(' and ')
+  const muted = findMutedGuest(matchers)
+  const subject =
+    muted === undefined ? `Alerts that match ${matchers.join(' and ')} are silenced` : `Guest ${muted.vmid} is muted`
   const firing = rows.firingIncidents(0, MAX_EXAMINED_ALERTS)
   const matching = describeMatchingAlerts(matchers, firing, firing.length === MAX_EXAMINED_ALERTS).sentence
   return {
-    ...successResponse(
-      'silenced',
-      `Alerts that match ${matcherText} are silenced for ${formatDurationText(forMs)} (silence ${id}). ${matching}`,
-    ),
+    ...successResponse('silenced', `${subject} for ${formatDurationText(forMs)} (silence ${id}). ${matching}`),
     id,
   }
 }

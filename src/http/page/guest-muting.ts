@@ -1,5 +1,6 @@
 import { MAX_ALERTS } from '../../api/alerts.ts'
-import { buildSilenceMatchers, type GuestDetails, type MuteAction } from '../../api/page.ts'
+import { buildSilenceMatchers, type GuestDetails, type MuteAction, type SilenceRow } from '../../api/page.ts'
+import { buildMuteMatcher, findMutedGuest } from '../../core/alerts/routing/guest-mute.ts'
 import { matchesAll } from '../../core/alerts/routing/matchers.ts'
 import { describeMatchingAlerts, isIgnoreRule, parseSilences } from '../../core/alerts/routing/muting.ts'
 import { FEATURES } from '../../core/audit/access/features.ts'
@@ -10,7 +11,7 @@ import { isExcludedFromRecovery } from '../../core/guests/recover.ts'
 import { getEffectiveMode } from '../../core/state/initial.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { getCheckContext } from '../views/cluster-models.ts'
+import { currentClusters, getCheckContext } from '../views/cluster-models.ts'
 import type { PreviewDetails } from './preview-order.ts'
 
 // "Mute" on a guest's screen creates an ordinary silence. This file says what that silence matches, and what it changes.
@@ -23,10 +24,19 @@ export function describeMuting({ alerting }: Daemon, { model: { cluster }, guest
     .filter(({ matchers }) => matchers.every(({ label }) => label === 'guest' || label === 'cluster'))
     .filter(({ matchers }) => matchesAll(matchers, { cluster, guest: guest.id }))
   return {
-    // The alerts of a Backup Server name a guest by its number alone.
-    matchers: [...buildSilenceMatchers({ cluster }), `guest=~"${guest.id}|${guest.vmid}"`],
+    matchers: [...buildSilenceMatchers({ cluster }), buildMuteMatcher(guest)],
     silenceIds: silences.map(({ silence }) => silence.id),
   }
+}
+
+/** Returns the guest that a silence mutes, if it is a mute. The guest may have been deleted since. */
+export function describeMutedGuest(daemon: Daemon, matchers: readonly string[]): SilenceRow['guest'] {
+  const muted = findMutedGuest(matchers)
+  if (muted === undefined) return undefined
+  const guest = currentClusters(daemon)
+    .flatMap(({ model }) => model.guests.filter(({ id }) => `${model.cluster}/${id}` === muted.key))
+    .at(0)
+  return { id: muted.key, name: guest === undefined ? `guest ${muted.vmid}` : formatGuestName(guest) }
 }
 
 export function previewMute(

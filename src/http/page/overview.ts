@@ -25,10 +25,12 @@ import { buildStatusView, STATUS_EVENT_COUNT } from '../views/status.ts'
 import { mapDefined, msUntilDue } from '../views/timestamps.ts'
 import { findApplicationRemedy, findRestartOffer } from './applications.ts'
 import { listDownAfterOffers } from './down-after.ts'
+import { describeMutedGuest } from './guest-muting.ts'
 import { buildHostRows } from './hosts.ts'
 import { buildPowerFailureSection, buildUpsSection } from './power-failure.ts'
 import { buildRiskRows, describeAutomaticRecovery } from './risks.ts'
 import { buildAlertRows, buildClusterRow, buildDeviceRows, fitToSingleNode, listDeliveryWarnings } from './rows.ts'
+import { describeWayToShell } from './shell-hint.ts'
 import { buildPatchingSection, buildPendingUpdates, buildUpdatesSection } from './updates.ts'
 
 /**
@@ -100,6 +102,7 @@ async function buildSiteOverview(daemon: Daemon, clusters: readonly WatchedClust
       intervalMs: round.intervalMs,
       lastRound: mapDefined(health.lastRound, (at) => toStableTimestamp(at, now)),
       stale: (health.lastRound ?? started).agoMs > STALE_AFTER_INTERVALS * round.intervalMs,
+      shellHint: describeWayToShell(state, daemon.info.container),
     },
     powerFailure: buildPowerFailureSection(state, now),
     ups: buildUpsSection(state, now),
@@ -205,6 +208,7 @@ function buildAlertingSections(daemon: Daemon, now: Instant): AlertingSections {
           ends: endsMs,
           by,
           comment,
+          guest: describeMutedGuest(daemon, matchers),
           ignored: isIgnoreRule(silence) ? describeIgnoreRule(silence) : undefined,
         }
       }),

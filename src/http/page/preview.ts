@@ -34,7 +34,7 @@ import {
   previewRestartCancellation,
   previewRestartConsents,
 } from './applications.ts'
-import { previewMute } from './guest-muting.ts'
+import { describeMutedGuest, previewMute } from './guest-muting.ts'
 import { findGuests, previewGuestAction, previewReset } from './guests.ts'
 import { type PreviewDetails, previewOrder } from './preview-order.ts'
 import { previewUpdate } from './updates.ts'
@@ -72,7 +72,7 @@ const actionSchema = z.discriminatedUnion('order', [
     id: rowIdSchema.or(riskIdSchema),
     name: z.string().optional(),
   }),
-  endSilenceRequest.extend({ order: z.enum(['end-silence', 'unignore']), id: rowIdSchema }),
+  endSilenceRequest.extend({ order: z.enum(['end-silence', 'unignore', 'unmute']), id: rowIdSchema }),
   drillRequest.extend({ order: z.literal('drill'), by: callerSchema }),
   disarmRequest.extend({ order: z.literal('disarm'), node: nodeNameSchema }),
   armRequest.extend({ order: z.literal('arm'), node: nodeNameSchema }),
@@ -116,6 +116,7 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
         typeof action.id === 'string' ? previewAcceptance(daemon, action.id) : previewIgnore(daemon, action.id),
       ]
     case 'unignore':
+    case 'unmute':
     case 'end-silence':
       return ['endSilence', previewEndSilence(daemon, action.id)]
     case 'drill':
@@ -232,11 +233,14 @@ function previewAcceptance(daemon: Daemon, riskId: string): PreviewDetails {
   }
 }
 
-function previewEndSilence({ alerting }: Daemon, silenceId: number): PreviewDetails {
-  const found = alerting?.silences().find((silence) => silence.id === silenceId)
+function previewEndSilence(daemon: Daemon, silenceId: number): PreviewDetails {
+  const found = daemon.alerting?.silences().find((silence) => silence.id === silenceId)
   if (found === undefined)
     return refusedPreview('unknown-silence', `Silence ${silenceId} does not exist or has expired.`)
   if (isIgnoreRule(found)) return { will: [`${describeIgnoreRule(found)} will be reported again.`] }
+  const guest = describeMutedGuest(daemon, found.matchers)
+  if (guest !== undefined)
+    return { will: [`Alerts about ${guest.name} will be sent again, including those that are still firing.`] }
   const description = `The silence for ${found.matchers.join(' and ')} (created by ${found.by})`
   return { will: [`${description} will end. You will be notified of matching alerts that are still firing.`] }
 }

@@ -69,6 +69,8 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
       return [`Ignore for this ${action.name}`, `Ignore this alert for this ${action.name}`]
     case 'unignore':
       return ['Stop ignoring', 'Stop ignoring this']
+    case 'unmute':
+      return ['Unmute', 'Unmute this guest']
     case 'end-silence':
       return ['End silence', 'End this silence']
     case 'drill':

@@ -5,7 +5,7 @@ import { ActionToast } from '../actions/immediate.tsx'
 import { toRelativeUrl } from '../data/api-client.ts'
 import { formatServerAge, isStale, liveOverview } from '../data/live.ts'
 import { useObservable } from '../data/observable.ts'
-import { type Route, route } from '../data/route.ts'
+import { isKiosk, type Route, route } from '../data/route.ts'
 import { session } from '../data/session.ts'
 import { OverviewScreen } from '../overview/overview.tsx'
 import { joinWithDots } from '../parts/text.tsx'
@@ -25,6 +25,7 @@ import { ProblemScreen } from '../screens/problem.tsx'
 import { StorageScreen } from '../screens/storage.tsx'
 import { ConnectionBanner, DeliveryFailureBanner } from './banners.tsx'
 import { CompactHeadline, Headline, HeadlineAnnouncer } from './headline.tsx'
+import { useShellHint } from './shell-hint.tsx'
 import { TopBar } from './top-bar.tsx'
 
 /**
@@ -61,6 +62,7 @@ export function Page() {
     main.current?.focus({ preventScroll: true })
     scrollTo(0, 0)
   }, [currentRoute])
+  useShellHint(main, isKiosk ? undefined : overview?.watchdog.shellHint)
 
   return (
     <div class={stale || overview?.watchdog.stale ? 'stale' : undefined}>

@@ -5,7 +5,7 @@ import { logOut, session } from '../data/session.ts'
 import { Icon, type IconName } from '../parts/icon.tsx'
 
 const MODE_BADGES = {
-  armed: { label: 'Armed', tone: 'ok', icon: 'shield' },
+  armed: { label: 'Act mode', tone: 'ok', icon: 'shield' },
   paused: { label: 'Paused', tone: 'warning', icon: 'pause' },
   'dry-run': { label: 'Dry-run', tone: 'warning', icon: 'eye' },
 } as const
@@ -31,7 +31,7 @@ export function listScreenLinks({ clusters, ups }: Overview): ScreenLink[] {
   return screens.filter((link) => link !== false)
 }
 
-/** The navigation bar. It stays visible while scrolling, so the user can always see whether the watchdog is armed. */
+/** The navigation bar. It stays visible while scrolling, so the user can always see the watchdog's mode. */
 export function TopBar({ overview }: { overview?: Overview }) {
   const mode = overview && MODE_BADGES[overview.mode.state]
   return (

@@ -1,6 +1,7 @@
 import type { Overview } from '../../api/page.ts'
 import { isKiosk, linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
+import { SilencesCard } from '../parts/silences.tsx'
 import { StatusList } from '../parts/text.tsx'
 import { ClusterCard } from './cluster.tsx'
 import { DryRunCard } from './dry-run.tsx'
@@ -28,6 +29,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
   const updatesCard = <UpdatesCard {...overview} />
   const updating = isUpdating(updates?.run)
   const hostList = <HostsCard hosts={hosts} />
+  const mutes = <SilencesCard {...overview} title="Muted" silences={overview.silences.filter(({ guest }) => guest)} />
   const strips = <PowerStrips devices={devices} />
   const recovery = <RecoveryCard {...overview} />
   const clusterCards = clusters.map((cluster) => <ClusterCard key={cluster.id} cluster={cluster} />)
@@ -61,6 +63,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
           {(mode.state !== 'armed' || requests.length > 0) && recovery}
           {clusterCards}
           {instances}
+          {mutes}
           <Notices {...overview} />
         </div>
         <div class="stack">
@@ -79,6 +82,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
     <>
       <Problems {...overview} />
       <UnansweredApplications count={overview.unansweredApplications} />
+      {mutes}
       {updating && updatesCard}
       {!manyHosts && hostList}
       <GuestsCard {...overview} />

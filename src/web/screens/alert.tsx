@@ -12,6 +12,7 @@ import { ActionButton } from '../actions/button.tsx'
 import { linkTo } from '../data/route.ts'
 import { DefinitionList } from '../parts/card.tsx'
 import { FetchedContent, useFetch } from '../parts/fetch.tsx'
+import { toEndAction } from '../parts/silences.tsx'
 import { joinWithDots } from '../parts/text.tsx'
 import { DatedTimeline } from '../parts/timeline.tsx'
 import { Badge, type Tone } from '../parts/tone.tsx'
@@ -67,6 +68,7 @@ function Summary({ report, overview }: { report: AlertReport; overview: Overview
   const { id, status, labels, muted, link } = alert
   const host = overview.hosts.find((row) => row.id === labels.host)
   const alertRow = overview.alerts.find((row) => row.id === id)
+  const silence = overview.silences.find((row) => muted?.by === 'silence' && row.id === muted.id)
   return (
     <div class="tight">
       <p class="dim">
@@ -90,9 +92,7 @@ function Summary({ report, overview }: { report: AlertReport; overview: Overview
             matchers={buildSilenceMatchers(labels)}
           />
         )}
-        {status === 'firing' && muted?.by === 'silence' && (
-          <ActionButton action={{ order: muted.ignored ? 'unignore' : 'end-silence', id: muted.id }} />
-        )}
+        {status === 'firing' && silence && <ActionButton action={toEndAction(silence)} />}
         {host && (
           <a class="button" href={linkTo('hosts', host.id)}>
             Go to {host.id}

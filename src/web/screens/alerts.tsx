@@ -1,14 +1,14 @@
 import type { Alert, AlertingReport, NotificationChannel } from '../../api/alerts.ts'
 import type { Overview } from '../../api/page.ts'
 import { formatAlertNotes } from '../../api/text/alerts.ts'
-import { formatDurationText, formatTimeUntil } from '../../api/text/format.ts'
+import { formatDurationText } from '../../api/text/format.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { describeDrillResults } from '../actions/outcome.ts'
-import { serverNow } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
 import { PastProblemList } from '../overview/past-problems.tsx'
 import { Card } from '../parts/card.tsx'
 import { FetchedContent, useFetch } from '../parts/fetch.tsx'
+import { SilencesCard } from '../parts/silences.tsx'
 import { joinWithDots, StatusList } from '../parts/text.tsx'
 import { DatedTimeline } from '../parts/timeline.tsx'
 import { Badge } from '../parts/tone.tsx'
@@ -21,7 +21,10 @@ export function AlertsScreen({ overview }: { overview: Overview }) {
       <div class="columns">
         <div class="stack">
           <FiringAlerts alerts={overview.alerts} total={overview.firing} />
-          {overview.silences.length > 0 && <SilencesCard silences={overview.silences} />}
+          <SilencesCard
+            {...overview}
+            title={overview.silences.some(({ ignored }) => ignored) ? 'Silences and ignored alerts' : 'Silences'}
+          />
           <Card title="Past problems">
             <PastProblemList overview={overview} />
             <PastAlerts firing={overview.firing} />
@@ -32,30 +35,6 @@ export function AlertsScreen({ overview }: { overview: Overview }) {
         </div>
       </div>
     </>
-  )
-}
-
-function SilencesCard({ silences }: Pick<Overview, 'silences'>) {
-  return (
-    <Card title={silences.some(({ ignored }) => ignored) ? 'Silences and ignored alerts' : 'Silences'}>
-      <ul class="items">
-        {silences.map(({ id, matchers, ends, ignored, by, comment }) => (
-          <li key={id} class="with-buttons">
-            <div>
-              {ignored ?? <code>{matchers.join(', ')}</code>}
-              <p class="dim">
-                {joinWithDots(
-                  ignored ? 'ignored' : `ends ${formatTimeUntil(Math.max(0, ends - serverNow()))}`,
-                  `by ${by}`,
-                  comment,
-                )}
-              </p>
-            </div>
-            <ActionButton action={{ order: ignored ? 'unignore' : 'end-silence', id }} />
-          </li>
-        ))}
-      </ul>
-    </Card>
   )
 }
 

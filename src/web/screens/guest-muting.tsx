@@ -1,10 +1,7 @@
 import type { GuestDetails, Overview } from '../../api/page.ts'
-import { formatTimeUntil } from '../../api/text/format.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { DEFAULT_DURATION_MS } from '../actions/catalog.ts'
-import { serverNow } from '../data/live.ts'
-import { Card } from '../parts/card.tsx'
-import { joinWithDots } from '../parts/text.tsx'
+import { SilencesCard } from '../parts/silences.tsx'
 
 export function MuteButton({ guest: { id, name, vmid, muting } }: { guest: GuestDetails }) {
   const { matchers, silenceIds } = muting
@@ -15,22 +12,5 @@ export function MuteButton({ guest: { id, name, vmid, muting } }: { guest: Guest
 
 export function GuestSilences({ guest, overview }: { guest: GuestDetails; overview: Overview }) {
   const silences = overview.silences.filter(({ id }) => guest.muting.silenceIds.includes(id))
-  if (silences.length === 0) return null
-  return (
-    <Card title="Muted">
-      <ul class="items">
-        {silences.map(({ id, ends, by, comment }) => (
-          <li key={id} class="with-buttons">
-            <div>
-              No alert about this guest is sent.
-              <p class="dim">
-                {joinWithDots(`ends ${formatTimeUntil(Math.max(0, ends - serverNow()))}`, `by ${by}`, comment)}
-              </p>
-            </div>
-            <ActionButton action={{ order: 'end-silence', id }} />
-          </li>
-        ))}
-      </ul>
-    </Card>
-  )
+  return <SilencesCard title="Muted" silences={silences} alerts={overview.alerts} />
 }
