@@ -60,7 +60,8 @@ export function readAnnouncement(
   const [cluster, , vmid] = guestKey.split('/')
   const announcement = alerts[toRecordKey('PveApplicationRestart', guestKey)]
   const isCurrent = restart !== undefined && announcement?.raised?.facts?.occurrenceId === String(restart.announcedMs)
-  const outageMs = restart?.outageMs ?? Math.max(...down.map((each) => each.outageMs))
+  const isUnderWay = restart !== undefined && restart.stage !== 'failed'
+  const outageMs = isUnderWay ? restart.outageMs : Math.max(...down.map((each) => each.outageMs))
   const related = down
     .filter((each) => each.outageMs >= outageMs)
     .flatMap(({ id }) =>

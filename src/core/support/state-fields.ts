@@ -508,7 +508,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     run: 'omit',
     down: 'omit',
     history: 'omit',
-    restart: { ...keep('stage', 'at', 'announcedMs', 'outageMs', 'isOrdered'), ...text('sentence') },
+    restart: { ...keep('stage', 'at', 'announcedMs', 'outageMs', 'isOrdered'), ...text('sentence'), earlier: 'omit' },
   },
   serviceRepairs: { ...keep('startTimes', 'wouldStartAt'), ...keys('cluster', 'node', 'service'), attempt: ATTEMPT },
   dependencies: {
@@ -640,6 +640,7 @@ const RESET: Rule<RecordedReset> = {
       'isOverdue',
       'isLooping',
       'isCause',
+      'isUncured',
       'isAnswering',
       'isEssential',
       'isDns',

@@ -4,7 +4,7 @@ import type { ApplicationFailure } from '../../assessment/types.ts'
 import { indexGuestsById, isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { capitalize, formatDurationText, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
-import type { ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
+import { type ApplicationReport, type ApplicationStatus, findFailedRestart } from '../../state/features/applications.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import { findGuestById, isGuestListFresh } from '../frame/subjects.ts'
 import { APPLICATION_METRICS, listApplicationRows } from './application-results.ts'
@@ -74,10 +74,10 @@ function describeAllowance(guest: GuestModel, applications: readonly Application
   return `Port ${off.port} in ${formatGuestName(guest)} is still off, which you allow for ${formatDurationText(off.downAfterMs)}.`
 }
 
-function explainNoRestart(reported: ReportedGuest): string {
+function explainNoRestart(reported: ReportedGuest, { isUncured }: ApplicationStatus): string {
   const { guest, mayRestart, restart, restartHold, isRebootOutstanding } = reported
   const progress = guest.running ? ' The guest has not shut down.' : ' It is not running again yet.'
-  if (restart?.stage === 'failed') return ` ${restart.sentence}${isRebootOutstanding ? progress : ''}`
+  if (restart?.stage === 'failed' && isUncured) return ` ${restart.sentence}${isRebootOutstanding ? progress : ''}`
   if (!mayRestart) return ''
   // The other guest has an alert of its own, which its owner may have muted.
   if (restartHold?.code === 'several-fail')
@@ -154,9 +154,9 @@ function listFindings(
 ): Finding[] {
   return listReports(context).flatMap((reported) => {
     const selected = reported.failures.filter((failure) => select(failure, toSubject(reported, failure.application)))
-    const { restart } = reported
+    const failed = findFailedRestart(reported.restart)
     // An alert that has rung before the order rings again, because this fact makes it worse.
-    const orderFailedMs = restart?.isOrdered && restart.stage === 'failed' ? restart.at.wallMs : 0
+    const orderFailedMs = failed?.isOrdered ? failed.at.wallMs : 0
     return selected.map((failure) => {
       const { application, rings } = failure
       const { down } = application
@@ -166,7 +166,7 @@ function listFindings(
       const remarks = [
         relapsedMs > 0 ? ' This time it has stayed down for more than an hour.' : '',
         describeFullDisk(reported, context),
-        quiet === undefined ? explainNoRestart(reported) : ` ${quiet.sentence}`,
+        quiet === undefined ? explainNoRestart(reported, application) : ` ${quiet.sentence}`,
       ]
       const together = selected
         .map((each) => each.application)

@@ -25,8 +25,8 @@ export function predictRestart(evidence: RestartEvidence, index: number, globalH
     applications: evidence.applications.map((each, position) => assume(each, position === index)),
   }
   const needsOthers = listReasons(alone).length === 0 || isSparedAsNameServer(alone)
-  const stage = evidence.restart?.stage
-  if (stage === 'failed' || stage === 'cancelled') return { needsOthers, hold: ALREADY_TRIED }
+  const wasTried = evidence.restart?.stage === 'cancelled' || evidence.applications[index]?.isUncured
+  if (wasTried) return { needsOthers, hold: ALREADY_TRIED }
   const applications = evidence.applications.map((each, position) =>
     needsOthers || position === index ? assume(each, true) : each,
   )

@@ -14,7 +14,7 @@ import {
 import { listApplications } from './listing.ts'
 import { buildApplicationUrl, formatApplication } from './ports.ts'
 import { chooseProtocol, findShallowAnswer, isRedirectToDeadPort } from './protocols.ts'
-import { mayRestart, type WatchedGuest } from './restart-evidence.ts'
+import { isUncured, mayRestart, type WatchedGuest } from './restart-evidence.ts'
 
 /** Describes the applications of a guest. `lastingBlocker` is the reason why it would never be restarted. */
 export function buildApplicationReport(watched: WatchedGuest, lastingBlocker: Hold | undefined): ApplicationReport {
@@ -73,6 +73,7 @@ function toStatus(
     history: watched.record.history?.[id],
     downAfterMs: findAllowanceMs(watched, id),
     isDownAfterConfigured: application.origin === 'configured' || watched.policy.downAfterMs !== undefined,
+    isUncured: isUncured(watched.record, findDown(watched, id)),
     isProvenDown: isProvenDown(watched, id),
     failedForMs: measureFailingMs(watched, id),
     relapse: findRelapse(watched, id),

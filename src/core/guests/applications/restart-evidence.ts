@@ -13,11 +13,14 @@ import {
   listServicesAt,
 } from '../../dependencies/queries.ts'
 import { formatGuestName } from '../../format.ts'
-import type {
-  ApplicationRestart,
-  GuestApplications,
-  RestartAnnouncement,
-  RestartEvidence,
+import {
+  type ApplicationRecord,
+  type ApplicationRestart,
+  type DownApplication,
+  findFailedRestart,
+  type GuestApplications,
+  type RestartAnnouncement,
+  type RestartEvidence,
 } from '../../state/features/applications.ts'
 import type { State } from '../../state/types.ts'
 import { DAY_MS, elapsedMs, MINUTE_MS } from '../../time.ts'
@@ -68,6 +71,7 @@ export function collectRestartEvidence(watched: WatchedGuest, context: RestartCo
       isLooping: isOnlyLooping(watched, id),
       isOverdue: isOverdue(watched, id),
       isCause: record.down.some((down) => down.id === id && isRestartFor(record.restart, down.outageMs)),
+      isUncured: isUncured(record, findDown(watched, id)),
       isAnswering: observations.excuse === undefined && observations.health[id]?.reply.outcome === 'answered',
       isEssential,
       isDns,
@@ -107,6 +111,13 @@ function isRestartInterrupted({ guest, record, now }: WatchedGuest, surroundings
 /** An order is meant to cure all that was down, and an announcement only the latest outage. */
 function isRestartFor(restart: ApplicationRestart | undefined, outageMs: number): boolean {
   return restart?.isOrdered ? outageMs <= restart.outageMs : outageMs === restart?.outageMs
+}
+
+/** Reports whether an application has been down since before a restart that has failed. */
+export function isUncured({ restart, restarts }: ApplicationRecord, down: DownApplication | undefined): boolean {
+  const failed = findFailedRestart(restart)
+  if (failed === undefined || down === undefined) return false
+  return down.outageMs <= failed.outageMs || down.sinceMs < (restarts.at(-1)?.wallMs ?? 0)
 }
 
 /** Returns a reason why the watchdog never restarts a guest by itself, unless its owner changes something. */

@@ -17,7 +17,7 @@ const DELIVERY_LIMIT_MS = 5 * MINUTE_MS
 const HOLD_LIMIT_MS = 2 * MINUTE_MS
 
 export type RestartDecision =
-  /** `extend` begins the wait for a restart's result anew. `end` forgets the restart, so that another can be announced. */
+  /** `extend` begins the wait for a restart's result anew. `end` forgets the restart. */
   | { readonly action: 'nothing' | 'announce' | 'cancel' | 'restart' | 'extend' | 'end' }
   | { readonly action: 'hold' | 'withdraw'; readonly hold: Hold }
   | { readonly action: 'fail'; readonly sentence: string }
@@ -26,11 +26,13 @@ export type RestartDecision =
 export function decideRestart(evidence: RestartEvidence, globalHold: Hold | undefined): RestartDecision {
   if (evidence.isOrdered) return decideOrder(evidence, globalHold)
   const { restart, applications, announcement, mayRestart, now } = evidence
-  const isBroken = listReasons(evidence).length > 0
+  const isBroken = listNewReasons(evidence).length > 0
   const causes = applications.filter(({ isCause }) => isCause)
   const isOver = !isBroken && causes.length === 0
   switch (restart?.stage) {
-    case undefined: {
+    case undefined:
+    case 'failed': {
+      if (restart !== undefined && isOver && listReasons(evidence).length === 0) return { action: 'end' }
       if (!isBroken || !mayRestart) return { action: 'nothing' }
       const hold = findRestartHold(evidence) ?? globalHold
       return hold === undefined ? { action: 'announce' } : { action: 'hold', hold }
@@ -53,8 +55,6 @@ export function decideRestart(evidence: RestartEvidence, globalHold: Hold | unde
       if (isOver) return { action: 'end' }
       if (announcement?.isAcknowledged !== false) return { action: 'nothing' }
       return { action: 'fail', sentence: 'The restart of the guest was cancelled.' }
-    case 'failed':
-      return { action: isOver ? 'end' : 'nothing' }
   }
 }
 
@@ -83,6 +83,9 @@ export function listReasons({ applications }: Pick<RestartEvidence, 'application
   if (counted.every(({ isDown }) => isDown)) return counted
   return counted.filter(({ isDown, isEssential }) => isDown && isEssential)
 }
+
+/** An outage has one restart, so an application that it has not cured is no reason for another. */
+const listNewReasons = (evidence: RestartEvidence) => listReasons(evidence).filter(({ isUncured }) => !isUncured)
 
 /** A restart would take the names away from the whole house, unless they are gone already. */
 export function isSparedAsNameServer({
@@ -124,7 +127,7 @@ function findRestartHold(evidence: RestartEvidence): Hold | undefined {
   if (announcement?.isAcknowledged) return { code: 'acknowledged', sentence: 'The failure has been acknowledged.' }
   if (applications.some(({ wasUnavailable }) => wasUnavailable))
     return { code: 'unavailable', sentence: 'An application has answered with 503, as it does during an upgrade.' }
-  const reasons = listReasons(evidence)
+  const reasons = listNewReasons(evidence)
   const inGuest = reasons.filter(({ isInGuest }) => isInGuest)
   if (inGuest.length === 0) return { code: 'elsewhere', sentence: 'The URL does not lead to the guest’s own address.' }
   if (!inGuest.some(({ hasAnsweredInThisRun }) => hasAnsweredInThisRun))

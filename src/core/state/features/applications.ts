@@ -134,6 +134,12 @@ export type ApplicationRestart = {
   readonly isOrdered?: true
   /** Why it has failed. */
   readonly sentence?: string
+  /** The failed restart of an earlier outage. It takes this one's place again if that outage lasts longer. */
+  readonly earlier?: Omit<ApplicationRestart, 'earlier'>
+}
+
+export function findFailedRestart(restart: ApplicationRestart | undefined): ApplicationRestart | undefined {
+  return restart?.stage === 'failed' ? restart : restart?.earlier
 }
 
 /** A run records how the applications have replied since their guest booted. */
@@ -315,6 +321,8 @@ export type RestartEvidence = {
     readonly isLooping?: boolean
     /** Whether it is down in the outage for which the restart was announced. */
     readonly isCause: boolean
+    /** Whether it is down in an outage whose restart has failed. */
+    readonly isUncured?: boolean
     readonly isAnswering: boolean
     readonly isEssential: boolean
     readonly isDns?: boolean
@@ -353,6 +361,8 @@ export type ApplicationStatus = Application & {
   readonly watchesOnly?: (typeof SHALLOW_ANSWERS)[number]
   readonly isRedirectToDeadPort?: boolean
   readonly history?: readonly ApplicationPeriod[]
+  /** Whether it has been down since before a restart that has failed. */
+  readonly isUncured?: boolean
   /** Whether the current probes prove that it is down. */
   readonly isProvenDown: boolean
   /** For how long its probes have failed since it last answered. A long time in which it was not probed does not count. */

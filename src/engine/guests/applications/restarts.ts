@@ -15,6 +15,7 @@ import {
 import { decideRestart, type RestartDecision } from '../../../core/guests/applications/restart.ts'
 import {
   collectRestartEvidence,
+  isUncured,
   listRecentRestarts,
   mayRestart,
   type RestartContext,
@@ -120,8 +121,14 @@ export class ApplicationRestarts {
         return this.#fail(guest, decision.sentence)
       case 'withdraw':
       case 'end':
-        return this.#tracker.update(guest, { restart: undefined })
+        return this.#endRestart(guest)
     }
+  }
+
+  #endRestart(guest: GuestModel): void {
+    const { record } = this.#tracker.get(guest)
+    const isEarlierOutageOpen = record.down.some((down) => isUncured(record, down))
+    this.#tracker.update(guest, { restart: isEarlierOutageOpen ? record.restart?.earlier : undefined })
   }
 
   #reportHold(guest: GuestModel, { code, sentence }: Hold, reset: RecordedReset): void {
@@ -185,7 +192,9 @@ export class ApplicationRestarts {
     }
     const { record, now } = this.#tracker.get(guest)
     const replaced = record.restart?.stage === 'failed' ? undefined : record.restart
-    const restart = { ...(replaced ?? this.#createRestart(guest)), stage: 'sent', at: now, isOrdered: true } as const
+    // An order is meant to cure the earlier outages too.
+    const { announcedMs, outageMs } = replaced ?? this.#createRestart(guest)
+    const restart = { stage: 'sent', at: now, announcedMs, outageMs, isOrdered: true } as const
     const result = await this.#restart(guest, restart, decision.reset, context)
     if (result === undefined) return failure('store-unavailable', NOT_RECORDED)
     if (result.outcome === 'done') return { ok: true, code: 'restarting', sentence: `${name} is being restarted.` }
@@ -274,7 +283,8 @@ export class ApplicationRestarts {
   #createRestart(guest: GuestModel): ApplicationRestart {
     const { record, now } = this.#tracker.get(guest)
     const outageMs = Math.max(...record.down.map((down) => down.outageMs))
-    return { stage: 'announced', at: now, announcedMs: Math.floor(now.wallMs), outageMs }
+    const earlier = record.restart && { ...record.restart, earlier: undefined }
+    return { stage: 'announced', at: now, announcedMs: Math.floor(now.wallMs), outageMs, earlier }
   }
 
   #toStage(guest: GuestModel, stage: ApplicationRestart['stage'], sentence?: string): ApplicationRestart | undefined {

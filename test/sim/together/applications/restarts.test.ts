@@ -97,6 +97,63 @@ test.each([false, true])('one of two applications causes a restart only if it is
   expect(/CRITICAL.*still answers.*as essential/s.test(posts()[0])).toBe(!essential)
 })
 
+/** The application on port 8096 is dead for good, and has had its restart. The one on port 81 answers. */
+async function openAfterFailedRestart(essential = true) {
+  const ports = [8096, 81].map((port) => ({ port, essential }))
+  const night = await open(withRestart({ checks: ports }), { guest: { applications: ports } })
+  night.act('application-die', { port: 8096, survivesRestart: true })
+  if (!essential) night.act('application-die', { port: 81 })
+  await night.wait(30)
+  expect([night.levels().filter((level) => level === 'CRITICAL'), night.requests()]).toEqual([['CRITICAL'], ['reboot']])
+  const count = night.guestPosts().length
+  return { ...night, laterPosts: () => night.guestPosts().slice(count) }
+}
+
+test.each([true, false])(
+  'an application that a restart has not cured does not block the restart for another (essential: %s)',
+  async (essential) => {
+    const { wait, act, laterPosts, requests, daemon } = await openAfterFailedRestart(essential)
+    const alerts = daemon().alerting
+    for (const { id } of alerts.list({ status: 'firing', limit: 50 })) alerts.acknowledge(id, 'anna', '')
+    act('application-die', { port: 81 })
+    await wait(17)
+    expect(requests()).toEqual(['reboot', 'reboot'])
+    const expected = [
+      expect.stringMatching(/WARNING.*will be restarted in five/s),
+      expect.stringMatching(/RESOLVED.*port 81\) in minecraft \(103\) answers again, after a restart/s),
+    ]
+    expect(laterPosts()).toEqual(expected)
+    await wait(30)
+    expect([laterPosts(), requests()]).toEqual([expected, ['reboot', 'reboot']])
+  },
+)
+
+deepTest('an uncured application gets no second restart if the other one recovers by itself', async () => {
+  const { wait, act, laterPosts, requests, daemon } = await openAfterFailedRestart()
+  act('application-die', { port: 81 })
+  await wait(7)
+  act('application-revive', { port: 81 })
+  await wait(30)
+  expect(requests()).toEqual(['reboot'])
+  expect(laterPosts()).toEqual([expect.stringContaining('WARNING'), expect.stringContaining('without a restart')])
+  expect(daemon().state().guestApplications['main/qemu/103'].restart.stage).toBe('failed')
+})
+
+deepTest('a second application that its restart does not cure either rings, and gets no further one', async () => {
+  const { wait, act, laterPosts, requests } = await openAfterFailedRestart()
+  act('application-die', { port: 81, survivesRestart: true })
+  await wait(60)
+  expect(requests()).toEqual(['reboot', 'reboot'])
+  expect(laterPosts()).toEqual([expect.stringContaining('WARNING'), expect.stringMatching(/CRITICAL.*not helped/s)])
+})
+
+deepTest('the ring for a second application gives its own reason against a restart', async () => {
+  const { wait, act, laterPosts } = await openAfterFailedRestart()
+  act('application-die', { port: 81, how: 503 })
+  await wait(10)
+  expect(laterPosts()).toEqual([expect.stringMatching(/CRITICAL.*not being restarted.*answered with 503/s)])
+})
+
 const openConsole = ({ site }) =>
   site.atThisMoment(() =>
     addTask(site.world, site.cluster, { node: 'pve1', type: 'vncproxy', id: '103', forMs: Infinity }),
