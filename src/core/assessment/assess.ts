@@ -80,6 +80,7 @@ function hasFailed(guest: GuestModel, assessment: GuestAssessment, { model, now 
       return cause === 'failure'
     case 'booting':
     case 'stuck':
+      if (cause !== 'failure') return false
       return assessment.wait !== undefined && failedMs - findNodeBootMs(model, guest.node) > NODE_BOOT_MS
     case 'stopped': {
       const isMissed = cause === 'unexplained' && shouldRun(guest) === true && explainDelay(assessment) === undefined

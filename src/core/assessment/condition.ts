@@ -40,7 +40,8 @@ export function findStanding(guest: GuestModel, facts: GuestFacts): Standing {
     return { condition: 'hung', cause: 'failure', failedMs: hang.outageMs, wait }
   if (hang !== undefined && wait === undefined) return followRestartedHang(startedMs, facts)
   if (wait === undefined) return { condition: 'working' }
-  return { condition: isStuck(wait, facts) ? 'stuck' : 'booting', cause: 'failure', failedMs: wait.sinceMs, wait }
+  if (isStuck(wait, facts)) return { condition: 'stuck', cause: 'failure', failedMs: wait.sinceMs, wait }
+  return { condition: 'booting', cause: wait.isRoutine ? 'person' : 'failure', failedMs: wait.sinceMs, wait }
 }
 
 /** The alert about a hang outlasts a stop and a start until the VM shows life, so the start may not have helped. */
@@ -109,6 +110,7 @@ function findWait(guest: GuestModel, { evidence, model }: GuestFacts): BootWait 
     pausedMs: measurePausesS(wait, getNodeTimes(model, guest.node).nowS) * 1000,
     isPaused: guest.frozen === undefined && wait.pausedS !== undefined,
     isAsked: !wait.isInferred,
+    isRoutine: wait.isRoutine,
     isEarly: guest.row.uptimeS * 1000 < EARLY_BOOT_MS,
   }
 }

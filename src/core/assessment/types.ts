@@ -60,7 +60,7 @@ export type Excuse = {
 
 export type Excused = { readonly excuses: readonly Excuse[] }
 
-/** The wait for a guest's first sign of life after a failure. */
+/** The wait for a guest's first sign of life after a failure or a reported stop. */
 export type BootWait = {
   readonly signs: readonly LifeSign[]
   /** The time from which the wait counts. Its pauses so far have lasted for `pausedMs`. */
@@ -70,6 +70,8 @@ export type BootWait = {
   readonly isPaused: boolean
   /** False on an instance that does not ask the guest itself, and may therefore raise no alarm. */
   readonly isAsked: boolean
+  /** True if that stop was no failure. Neither is the boot then, until it is stuck. */
+  readonly isRoutine?: boolean
   /** True during the first minutes of the boot. */
   readonly isEarly: boolean
 }

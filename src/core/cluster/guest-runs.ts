@@ -1,7 +1,7 @@
 import { HOUR_S, MINUTE_MS, MINUTE_S } from '../time.ts'
 import { isLockInUse } from './guest-locks.ts'
 import { groupGuestsByNode, indexGuestsById, isManagedByHa } from './guest-state.ts'
-import { explainStop, findFailureS, type GuestHistory, isLoss, SAME_EVENT_S, type StopEvidence } from './guest-stops.ts'
+import { explainStop, findFailureS, findReportedStopEndS, type GuestHistory, isLoss, SAME_EVENT_S, type StopEvidence } from './guest-stops.ts'
 import { findPowerTask, isStopForBackup, listBulkStops, type PowerTask } from './guest-tasks.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
 import { getNodeTimes, isStatusFromLastBoot, STATUS_EXPIRY_S, STATUS_LAG_S } from './node-times.ts'
@@ -20,6 +20,8 @@ export type GuestRun = Pick<GuestModel, 'name' | 'onboot' | 'hostPaths'> &
     readonly startedMs?: number
     /** The time of the last failure after which it has been started again, on its node's clock. */
     readonly failedS?: number
+    /** The time of its last start after a stop that was reported, but was no failure, on its node's clock. */
+    readonly broughtBackS?: number
     /** The most memory that it has recently held or, if it stopped by itself, what it held last. */
     readonly heldBytes?: number
     /** While it is stopped, the VMIDs of the guests that ran on its node at the end of its last run. */
@@ -106,6 +108,7 @@ function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: St
     upMs,
     startedMs: (isSameRun ? run.startedMs : undefined) ?? nowMs,
     failedS,
+    broughtBackS: (failedS === run.failedS ? findReportedStopEndS(guest, run, evidence) : undefined) ?? run.broughtBackS,
     backupStopS: isStartUnexplained ? run.backupStopS : undefined,
     stoppedMs: undefined,
     seenS,

@@ -134,8 +134,7 @@ export function findFailureS(guest: GuestModel, history: GuestHistory, evidence:
   if (stop?.cause === 'person' || stop?.cause === 'update') return undefined
   // The owner must not get an all-clear for a boot that sticks, nor miss the failure because a task had kept it quiet.
   const isMissed = stop !== undefined && shouldRun(guest) === true && nowS - stop.atS >= MISSED_AFTER_S
-  const isReported = isReportedDown(state, `${model.cluster}/${guest.id}`, GUEST_STOPPED_ALERTS)
-  if (stop?.cause === 'unknown' && (isMissed || isReported)) return nowS
+  if (stop?.cause === 'unknown' && (isMissed || isReportedStopped(guest, evidence))) return nowS
   // A backup in stop mode starts its container again without a task.
   const task = backupStopS === undefined ? undefined : findPowerTask(evidence.tasks, guest.vmid)
   if (task?.kind === 'start' && task.startS > (backupStopS ?? 0)) return nowS
@@ -150,6 +149,21 @@ export function findFailureS(guest: GuestModel, history: GuestHistory, evidence:
   if (kill === undefined || guest.row.uptimeS > STATUS_EXPIRY_S) return undefined
   const killedS = toNodeTimeS(model, guest.node, kill.at)
   return nowS - guest.row.uptimeS > killedS - SAME_EVENT_S && killedS > seenS - STATUS_EXPIRY_S ? killedS : undefined
+}
+
+/** Returns the present time if a running guest has just come out of a stop that is owed an all-clear. */
+export function findReportedStopEndS(
+  guest: GuestModel,
+  { stop, stoppedMs }: GuestHistory,
+  evidence: StopEvidence,
+): number | undefined {
+  // The restart for a dead application has its own deadline.
+  if (stoppedMs === undefined || stop?.cause === 'restart' || !isReportedStopped(guest, evidence)) return undefined
+  return getNodeTimes(evidence.model, guest.node).nowS
+}
+
+function isReportedStopped({ id }: GuestModel, { state, model }: StopEvidence): boolean {
+  return isReportedDown(state, `${model.cluster}/${id}`, GUEST_STOPPED_ALERTS)
 }
 
 /** Reports whether a node has gone down since `aliveS` without stopping its guests. */

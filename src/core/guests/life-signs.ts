@@ -18,7 +18,7 @@ import { elapsedMs, type Instant, MINUTE_MS, MINUTE_S } from '../time.ts'
 import { findAllowanceMs } from './applications/allowances.ts'
 import { listWatched } from './applications/health.ts'
 
-// This file decides which signs of life a guest has, and whether it has yet to show one after a failure.
+// This file decides which signs of life a guest has, and whether it has yet to show one after a failure or a reported stop.
 
 /** A sign that has been missing for this long without an explanation is no longer expected. */
 const EXPIRY_MS = 10 * MINUTE_MS
@@ -43,11 +43,12 @@ export function isWorthAwaiting(kinds: readonly LifeSign[]): boolean {
 
 export function findSignWait({ signs }: GuestRecord, run: GuestRun | undefined): SignWait | undefined {
   if (signs === undefined || !isWorthAwaiting(signs.kinds)) return undefined
-  const { failedS = 0 } = run ?? {}
-  const sinceS = signs.resetS ?? (failedS > signs.atS ? failedS : undefined)
+  const { failedS = 0, broughtBackS = 0 } = run ?? {}
+  const failureS = signs.resetS ?? (failedS > signs.atS ? failedS : undefined)
+  const sinceS = failureS ?? (broughtBackS > signs.atS ? broughtBackS : undefined)
   const { pausedS, countedFromS, owesApplication } = signs
   const kinds = owesApplication ? (['application'] as const) : signs.kinds
-  return sinceS === undefined ? undefined : { sinceS, kinds, pausedS, countedFromS }
+  return sinceS === undefined ? undefined : { sinceS, kinds, pausedS, countedFromS, isRoutine: failureS === undefined }
 }
 
 /** Reports whether a guest that has signs of life has shown none since this time. */

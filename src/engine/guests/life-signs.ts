@@ -292,9 +292,10 @@ export class LifeSignWatcher {
     this.#observations.set(id, { ...this.#observations.get(id), ...changes })
   }
 
-  /** Stores the signs of a guest, and that it owes none for the failures so far. */
+  /** Stores the signs of a guest, and that it owes none for the failures and stops so far. */
   #settle(guest: GuestModel, signs: Pick<LifeSigns, 'kinds' | 'address'>, { model, facts }: Surroundings): void {
-    const atS = Math.max(getNodeTimes(model, guest.node).nowS, facts.guestRuns?.[guest.id]?.failedS ?? 0)
+    const { failedS = 0, broughtBackS = 0 } = facts.guestRuns?.[guest.id] ?? {}
+    const atS = Math.max(getNodeTimes(model, guest.node).nowS, failedS, broughtBackS)
     const isOwnAddress = signs.address !== undefined || undefined
     this.#store(guest, {
       ...signs,

@@ -35,9 +35,10 @@ export const guestStuck: CheckAlert = {
   findProblems: (context) =>
     listGuestsIn(context, 'stuck').map(({ guest, wait }) => {
       const names = new Set(wait?.signs.map((kind) => SIGN_NAMES[kind]))
+      const occasion = wait?.isRoutine ? '' : ' after a failure'
       return {
         subject: guest.id,
-        sentence: `${formatGuestName(guest)} was started on ${guest.node} after a failure, but there is no reply from ${formatList([...names])}.`,
+        sentence: `${formatGuestName(guest)} was started on ${guest.node}${occasion}, but there is no reply from ${formatList([...names])}.`,
       }
     }),
   isKnown(context, subject) {

@@ -77,7 +77,7 @@ function followKill(site: Site, assessed: AssessedGuest, context: ClusterContext
   const { guest, stoppedMs = 0, wait } = assessed
   const downMs = Math.max(startsMs, stoppedMs, findLastKillMs(context, guest.id) ?? 0)
   const sinceKillMs = measureSinceMs(site, downMs)
-  if (wait !== undefined) return { guestState: 'returning', downMs }
+  if (wait !== undefined && !wait.isRoutine) return { guestState: 'returning', downMs }
   if (guest.running && guest.row.uptimeS * 1000 < sinceKillMs + MINUTE_MS) return { guestState: 'back', downMs }
   const { guestState } = toStanding(site, assessed, context)
   const isUndecided =
@@ -88,6 +88,7 @@ function followKill(site: Site, assessed: AssessedGuest, context: ClusterContext
 export function toStanding(site: Site, assessed: AssessedGuest, context: ClusterContext): GuestStanding {
   const { guest, condition, cause, stop, wait, failedMs: downMs } = assessed
   if (condition === 'working') return { guestState: 'back' }
+  if (wait?.isRoutine && cause !== 'failure') return { guestState: 'intended', isBooting: true }
   if (wait !== undefined && condition !== 'frozen')
     return { guestState: 'returning', downMs: wait.sinceMs, isBooting: true }
   if (stop === undefined) return {}

@@ -110,7 +110,7 @@ export function listCurrentParts(
 }
 
 /**
- * The alert about a guest that has failed outlasts that stop: it goes on while the guest boots, and if it stops in that
+ * The alert about a stopped guest outlasts that stop: it goes on while the guest boots, and if it stops in that
  * boot. Its problem then goes on too, and says what has become of the guest.
  */
 function followStoppedGuests(
@@ -124,10 +124,10 @@ function followStoppedGuests(
   const alert =
     alerts.find(({ guestState }) => guestState === 'unexplained') ??
     alerts.find(({ guestState, isBooting }) => isBooting || guestState === 'intended')
-  if (alert === undefined || (isIntendedStop(known) && alert.guestState !== 'unexplained')) return []
+  if (alert === undefined) return []
   const cause = assignAlertToCause(site, alert, causes)?.cause ?? alertToCause(alert)
   // A crash just after the start that ends an intended stop is a failure, and belongs in the list of past problems.
-  if (isIntendedStop(known)) return [cause]
+  if (isIntendedStop(known) && alert.guestState === 'unexplained') return [cause]
   return [{ ...cause, id: known.id, kind: 'group' }]
 }
 

@@ -101,10 +101,12 @@ export type LifeSigns = {
   readonly countedFromS?: number
 }
 
-/** The wait for one of these signs, after a failure at `sinceS`. */
+/** The wait for one of these signs, after a failure or a start at `sinceS`. */
 export type SignWait = Pick<LifeSigns, 'pausedS' | 'countedFromS'> & {
   readonly sinceS: number
   readonly kinds: readonly LifeSign[]
+  /** Set if the guest was started after a stop that was no failure. */
+  readonly isRoutine?: boolean
   /** Set on an instance that does not ask the guest itself. Such a wait holds an all-clear back, but raises no alarm. */
   readonly isInferred?: true
 }

@@ -150,3 +150,57 @@ deepTest('a crash in the boot that follows an intended stop is in the history', 
   const { problems } = await loadPastProblems(site.watchdog.daemon)
   expect(problems).toMatchObject([{ sentence: expect.stringContaining('wiki (102) was down') }])
 })
+
+/** The owner shuts the VM down for 20 minutes, and starts it. It does not answer until `finishBoot` is called. */
+async function openAfterOwnStop() {
+  const audience = new Audience()
+  const find = ({ cluster }) => cluster.guests.find(({ name }) => name === 'wiki')
+  const prepare = (site) => Object.assign(find(site), { agent: true, onboot: true })
+  const { site, wait } = await openSite({ nodes: '1' }, prepare, audience)
+  const act = (kind) => expect(site.act({ kind, guest: 'wiki' })).toBe(true)
+  const posts = () => audience.on('slack').map(({ text }) => text)
+  async function stopAndStart() {
+    act('guest-shutdown')
+    await wait(20)
+    act('guest-start')
+    await wait(2, () => find(site).running)
+    act('guest-hang')
+  }
+  async function finishBoot() {
+    find(site).system.frozen = undefined
+    await wait(3)
+  }
+  await wait(2)
+  await stopAndStart()
+  return { site, wait, posts, stopAndStart, finishBoot }
+}
+
+const OWN_STOP = expect.stringMatching(/WARNING wiki \(102\)/)
+
+test('a VM that its owner has stopped and started is not running again while it sticks in its boot', async () => {
+  const { wait, posts, finishBoot } = await openAfterOwnStop()
+  await wait(14)
+  expect(posts()).toEqual([OWN_STOP])
+  await wait(4)
+  expect(posts().filter((text) => /CRITICAL|RESOLVED/.test(text))).toEqual([
+    expect.stringMatching(/CRITICAL.*no sign of life.*Open its console/s),
+  ])
+  expect(posts().join()).not.toContain('failure')
+  await finishBoot()
+  expect(posts().filter((text) => text.includes('RESOLVED'))).toEqual([ALL_CLEAR])
+})
+
+deepTest('the slow boots after three stops by the owner are no failures', async () => {
+  const { site, wait, posts, stopAndStart, finishBoot } = await openAfterOwnStop()
+  for (let boot = 0; boot < 3; boot += 1) {
+    if (boot > 0) await stopAndStart()
+    await wait(5)
+    const { problems } = await createOverviewBuilder(site.watchdog.daemon)()
+    const details = problems.flatMap(({ detail }) => (detail?.includes('wiki') ? detail : []))
+    expect(details).toEqual([expect.stringContaining('wiki (102) has been started')])
+    await finishBoot()
+    await wait(40)
+  }
+  expect(posts()).toEqual([OWN_STOP, ALL_CLEAR, OWN_STOP, ALL_CLEAR, OWN_STOP, ALL_CLEAR])
+  expect((await loadPastProblems(site.watchdog.daemon)).problems).toEqual([])
+})
