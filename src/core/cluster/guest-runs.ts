@@ -1,7 +1,15 @@
 import { HOUR_S, MINUTE_MS, MINUTE_S } from '../time.ts'
 import { isLockInUse } from './guest-locks.ts'
 import { groupGuestsByNode, indexGuestsById, isManagedByHa } from './guest-state.ts'
-import { explainStop, findFailureS, findReportedStopEndS, type GuestHistory, isLoss, SAME_EVENT_S, type StopEvidence } from './guest-stops.ts'
+import {
+  explainStop,
+  findFailureS,
+  findReportedStopEndS,
+  type GuestHistory,
+  isLoss,
+  SAME_EVENT_S,
+  type StopEvidence,
+} from './guest-stops.ts'
 import { findPowerTask, isStopForBackup, listBulkStops, type PowerTask } from './guest-tasks.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
 import { getNodeTimes, isStatusFromLastBoot, STATUS_EXPIRY_S, STATUS_LAG_S } from './node-times.ts'
@@ -108,7 +116,8 @@ function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: St
     upMs,
     startedMs: (isSameRun ? run.startedMs : undefined) ?? nowMs,
     failedS,
-    broughtBackS: (failedS === run.failedS ? findReportedStopEndS(guest, run, evidence) : undefined) ?? run.broughtBackS,
+    broughtBackS:
+      (failedS === run.failedS ? findReportedStopEndS(guest, run, evidence) : undefined) ?? run.broughtBackS,
     backupStopS: isStartUnexplained ? run.backupStopS : undefined,
     stoppedMs: undefined,
     seenS,

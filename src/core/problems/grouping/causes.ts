@@ -94,7 +94,9 @@ export function listCauses(site: ProblemContext, alerts: readonly ProblemAlert[]
     ['host', 'storm', 'storage', 'alert', 'group'].indexOf(cause.kind) +
     (findCorrelationRule(alert.name)?.by.length ? 0.5 : 0) +
     // A panicked VM is both frozen and hung, and only the latter alert says why it is not reset.
-    (alert.name === 'PveGuestFrozen' ? 1.25 : 0)
+    (alert.name === 'PveGuestFrozen' ? 1.25 : 0) -
+    // A stuck boot explains why the older alert about the guest's stop goes on.
+    (alert.name === 'PveGuestStuck' ? 0.25 : 0)
   const groups = Map.groupBy(
     reported.toSorted((a, b) => sortRank(a) - sortRank(b)),
     ({ cause }) => cause.id,

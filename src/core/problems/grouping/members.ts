@@ -1,3 +1,4 @@
+import { findReportedCondition } from '../../alert-catalog/guest-conditions.ts'
 import type { AlertNames } from '../../alert-catalog/names.ts'
 import type { ProblemAlert } from '../types.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
@@ -61,7 +62,9 @@ export function withoutOutlastedBoots(members: readonly ProblemMember[]): readon
   const isOutlasted = ({ labels, endsMs = Number.POSITIVE_INFINITY }: ProblemAlert) =>
     members.some(
       ({ alert }) =>
-        alert.name === 'PveGuestDown' && alert.labels.guest === labels.guest && (alert.endsMs ?? 0) >= endsMs,
+        findReportedCondition(alert.name) === 'stopped' &&
+        alert.labels.guest === labels.guest &&
+        (alert.endsMs ?? 0) >= endsMs,
     )
   return members.filter(({ alert }) => alert.name !== 'PveGuestStuck' || !isOutlasted(alert))
 }

@@ -63,12 +63,22 @@ function listUrgentMembers(context: MessageContext, cause: Cause, members: reado
   const isInTitle = ({ alert }: ProblemMember) =>
     cause.kind === 'storm' &&
     (alert.name === 'ProxmoxHostDown' || (alert.name === 'ProxmoxStorm' && cause.action !== undefined))
-  return members.filter(
+  const urgent = members.filter(
     (member) =>
       (isCurrentlyUrgent(member, cause, context.nowMs) && !isInTitle(member)) ||
       isLeftBehind(member, cause) ||
       (isHidden && member.role !== 'expected' && member.alert.status === 'firing'),
   )
+  return cause.kind === 'group' ? selectStopsOrBoots(urgent) : urgent
+}
+
+/** A problem of stopped guests can have stuck ones too. Its message describes the kind that has the latest failure. */
+function selectStopsOrBoots(members: readonly ProblemMember[]): readonly ProblemMember[] {
+  const stuck = members.filter(({ alert }) => alert.name === 'PveGuestStuck')
+  if (stuck.length === 0) return members
+  const stuckMs = Math.max(...stuck.map(({ alert }) => alert.startsMs))
+  const others = members.filter((member) => !stuck.includes(member))
+  return others.some(({ alert }) => (alert.stoppedAgainMs ?? alert.startsMs) > stuckMs) ? others : stuck
 }
 
 function formatTitle(cause: Cause, urgent: readonly ProblemMember[], lead: Outline['lead']): string | undefined {

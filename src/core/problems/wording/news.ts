@@ -13,6 +13,7 @@ import {
   isOngoing,
   isRestatement,
   isUrgentRole,
+  withoutOutlastedBoots,
 } from '../grouping/members.ts'
 import type { RingReason } from '../grouping/record.ts'
 import type { Situation } from '../grouping/situation.ts'
@@ -203,7 +204,7 @@ export function listReturns({ cause, members }: Situation, named: readonly strin
 
 /** Words a post that says only which guests of a problem are back. */
 export function buildReturnText({ members }: MessageContext, returns: readonly ProblemMember[]): ProblemText {
-  const [first = '', ...others] = mergeGuestDescriptions(returns.map(({ alert }) => alert))
+  const [first = '', ...others] = mergeGuestDescriptions(withoutOutlastedBoots(returns).map(({ alert }) => alert))
   const { title = first, lines } = splitTitle(first)
   const open = members.filter(isOngoing).map(({ alert }) => ({ sentence: alert.summary, alert }))
   return {

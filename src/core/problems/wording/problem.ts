@@ -1,4 +1,4 @@
-import { reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
+import { findReportedCondition, reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import { isAlert } from '../../alert-catalog/names.ts'
 import { highestSeverity } from '../../alert-catalog/severity.ts'
 import { isOverdue } from '../down/records.ts'
@@ -144,9 +144,11 @@ function listConsequences(cause: Cause, members: readonly ProblemMember[]): Cons
   const isBlackoutInTitle = origin === 'blackout' && kind === 'storm'
   const isRebootInTitle = bootedMs !== undefined && (isAlert(labels?.alertname, 'PveNodeRebooted') || isBlackoutInTitle)
   const downGuests = new Set(effects.flatMap((effect) => effect.downGuests ?? []))
+  const stuckGuests = members.flatMap(({ alert }) => (alert.name === 'PveGuestStuck' ? alert.labels.guest : []))
+  const described = new Set([cause.guest, ...stuckGuests])
   const isRepeated = ({ alert, role }: ProblemMember) =>
     (alert.name === 'PveGuestDown' && downGuests.has(alert.labels.guest ?? '')) ||
-    (alert.name === 'PveGuestDown' && alert.isBooting && alert.labels.guest === cause.guest) ||
+    (findReportedCondition(alert.name) === 'stopped' && alert.isBooting && described.has(alert.labels.guest)) ||
     (role === 'why' && isRebootInTitle) ||
     (kind === 'storm' && alert.name === 'ProxmoxHostDown')
   // A loss of quorum can open a problem before the host that caused it is known to be down.

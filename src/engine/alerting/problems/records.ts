@@ -1,5 +1,9 @@
-import { isApplicationAlert, reportsGuestDown } from '../../../core/alert-catalog/guest-conditions.ts'
-import { toRecordKey } from '../../../core/alert-catalog/names.ts'
+import {
+  GUEST_STOPPED_ALERTS,
+  isApplicationAlert,
+  reportsGuestDown,
+} from '../../../core/alert-catalog/guest-conditions.ts'
+import { isAlert, toRecordKey } from '../../../core/alert-catalog/names.ts'
 import { isCriticalOrWorse } from '../../../core/alert-catalog/severity.ts'
 import type { AlertEvent, Incident } from '../../../core/alert-catalog/types.ts'
 import { selectReceivers } from '../../../core/alerts/routing/routing.ts'
@@ -218,7 +222,7 @@ export function assignIncidentToProblem(tx: AlertTransaction, incident: Incident
     if (known !== undefined) return known.members.length < MAX_PROBLEM_MEMBERS
     return listProblemRecords(tx).length < MAX_PROBLEM_RECORDS
   }
-  const preferred = placeAlert(context, alert, causes, openRecords)
+  const preferred = placeStuckBoot(tx, incident) ?? placeAlert(context, alert, causes, openRecords)
   const placement = preferred === undefined || hasRoom(preferred) ? preferred : placeLostGuest(context, alert)
   if (placement === undefined) return undefined
   const { cause, role } = placement
@@ -255,6 +259,19 @@ export function adoptNameServerAlert(tx: AlertTransaction, { source, labels }: I
   const { fired } = tx.setup.site?.().state.alerts[toRecordKey('WatchdogDnsFailing', '')] ?? {}
   const earlier = fired && tx.rows.findFiringIncident(fired.fingerprint)
   if (earlier !== undefined && earlier.labels.guest === labels.guest) assignIncidentToProblem(tx, earlier)
+}
+
+/** A boot that sticks prolongs the guest's stop, even if other guests share the problem of that stop. */
+function placeStuckBoot(tx: AlertTransaction, { labels }: Incident): CauseAssignment | undefined {
+  if (!isAlert(labels.alertname, 'PveGuestStuck')) return undefined
+  const { alerts = {} } = tx.setup.site?.().state ?? {}
+  const [cause] = GUEST_STOPPED_ALERTS.flatMap((name) => {
+    const { fired } = alerts[toRecordKey(name, `${labels.cluster}/${labels.guest}`)] ?? {}
+    const stop = fired && tx.rows.findFiringIncident(fired.fingerprint)
+    const record = stop && findIncidentProblem(tx, stop)
+    return record?.cause.kind === 'group' && isProblemOpen(record) ? record.cause : []
+  })
+  return cause && { cause, role: 'worse' }
 }
 
 function placeLostGuest(site: ProblemContext, alert: ProblemAlert): CauseAssignment | undefined {

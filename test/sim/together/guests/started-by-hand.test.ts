@@ -62,13 +62,19 @@ test('a crashed VM that sticks in its boot rings for that, and gets one all-clea
   expect(posts(/RESOLVED/)).toEqual([ALL_CLEAR])
 })
 
-test('a stuck VM rings although another guest is still down', async () => {
-  const { wait, posts, startSlowly } = await openAfterCrash('wiki', 'webshop')
+test('a stuck VM rings although another guest is still down, and stays in their problem', async () => {
+  const { site, wait, posts, startSlowly, finishBoot } = await openAfterCrash('wiki', 'webshop')
   await startSlowly('wiki')
   await wait(13)
   expect(posts()).toEqual([])
   await wait(4)
-  expect(posts(/CRITICAL/)).toEqual([expect.stringMatching(/wiki \(102\).*sign of life/)])
+  expect(posts()).toEqual([expect.stringMatching(/CRITICAL wiki \(102\) shows no sign of life.*Open its console/s)])
+  const { problems } = await createOverviewBuilder(site.watchdog.daemon)()
+  expect(problems.filter(({ title }) => title.includes('wiki'))).toHaveLength(1)
+  await finishBoot('wiki')
+  expect(posts().slice(1)).toEqual([
+    expect.stringMatching(/INFO wiki \(102\) is running again\nStill open:\n• webshop/),
+  ])
 })
 
 deepTest('a VM that keeps crashing in its boot rings once more, and never when it is started', async () => {
