@@ -56,11 +56,11 @@ test('the warning outlasts a restart and a second reboot, and ends only when the
   await night.wait(2)
   await night.reboot()
   night.to('minecraft', 'guest-start')
-  await night.wait(2)
-  expect(night.posts()).toHaveLength(1)
+  await night.wait(5)
+  expect(night.posts().slice(1)).toEqual([expect.stringMatching(/INFO minecraft.*running again.*Still open/s)])
   night.to('postgres', 'guest-start')
   await night.wait(3)
-  expect(night.posts()).toEqual([expect.any(String), expect.stringContaining('RESOLVED')])
+  expect(night.posts().slice(2)).toEqual([expect.stringContaining('RESOLVED')])
 })
 
 deepTest('guests that the owner stops before a reboot, or starts soon after it, are not named', async () => {

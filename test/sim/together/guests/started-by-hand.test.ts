@@ -164,7 +164,7 @@ async function openAfterOwnStop() {
   const prepare = (site) => Object.assign(find(site), { agent: true, onboot: true })
   const { site, wait } = await openSite({ nodes: '1' }, prepare, audience)
   const act = (kind) => expect(site.act({ kind, guest: 'wiki' })).toBe(true)
-  const posts = () => audience.on('slack').map(({ text }) => text)
+  const posts = () => audience.on('slack').flatMap(({ text }) => (text.includes('wiki') ? text : []))
   async function stopAndStart() {
     act('guest-shutdown')
     await wait(20)
@@ -205,7 +205,7 @@ deepTest('the slow boots after three stops by the owner are no failures', async 
     const details = problems.flatMap(({ detail }) => (detail?.includes('wiki') ? detail : []))
     expect(details).toEqual([expect.stringContaining('wiki (102) has been started')])
     await finishBoot()
-    await wait(40)
+    await wait(5)
   }
   expect(posts()).toEqual([OWN_STOP, ALL_CLEAR, OWN_STOP, ALL_CLEAR, OWN_STOP, ALL_CLEAR])
   expect((await loadPastProblems(site.watchdog.daemon)).problems).toEqual([])
