@@ -26,7 +26,7 @@ export const guestStuck: CheckAlert = {
   stake: 'availability',
   subjectKind: 'guest',
   description:
-    'A guest runs again after a failure, but after 15 minutes shows none of the signs of life that it had before: its agent, a ping or an application.',
+    'A guest runs again after a failure or a reported stop, but after 15 minutes shows none of the signs of life that it had before: its agent, a ping or an application.',
   firstStep: 'Open its console in Proxmox: it may be stuck in its boot.',
   forMs: CONFIRMATION_MS,
   keepFiringMs: 0,
