@@ -465,7 +465,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} shows no sign of life"
-            description: "A guest runs again after a failure, but after 15 minutes shows none of the signs of life that it had before: its agent, a ping or an application. Open its console in Proxmox: it may be stuck in its boot."
+            description: "A guest runs again after a failure or a reported stop, but after 15 minutes shows none of the signs of life that it had before: its agent, a ping or an application. Open its console in Proxmox: it may be stuck in its boot."
             runbook_url: docs/runbook.md#pvegueststuck
         - alert: PveGuestRebooting
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestRebooting"})
