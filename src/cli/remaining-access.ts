@@ -1,5 +1,5 @@
-import { listHostsWithNodePackage, readAccessRemoval } from '../app/remaining-in-proxmox.ts'
 import type { AccessRemoval } from '../app/setup/proxmox-access.ts'
+import { listHostsWithNodePackage, readAccessRemoval } from '../app/setup/remaining-in-proxmox.ts'
 import { readPublicKey } from '../app/setup/ssh-access.ts'
 import type { Configuration } from '../config/configuration.ts'
 import { formatTokenRemoval } from '../core/audit/access/role-commands.ts'

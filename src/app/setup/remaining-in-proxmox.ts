@@ -1,9 +1,9 @@
-import { readJournal } from '../clients/proxmox/reading/journal.ts'
-import type { Configuration } from '../config/configuration.ts'
-import { showsPackagePurge } from '../core/cluster/node-reports.ts'
-import { ManagedNode } from './node-package/managed-node.ts'
-import { type ApiCaller, createApiCaller } from './setup/cluster-discovery.ts'
-import { type AccessRemoval, planAccessRemoval, readAccessState } from './setup/proxmox-access.ts'
+import { readJournal } from '../../clients/proxmox/reading/journal.ts'
+import type { Configuration } from '../../config/configuration.ts'
+import { showsPackagePurge } from '../../core/cluster/node-reports.ts'
+import { ManagedNode } from '../node-package/managed-node.ts'
+import { type ApiCaller, createApiCaller } from './cluster-discovery.ts'
+import { type AccessRemoval, planAccessRemoval, readAccessState } from './proxmox-access.ts'
 
 // This file finds out what the watchdog would leave on a cluster if it were removed. It changes nothing.
 
