@@ -34,7 +34,6 @@ function colocationFindings(input: AuditInput): Risk[] {
       createRisk('runs-on-cluster', `The watchdog runs on ${owner.label}.`, {
         cluster,
         node,
-        severity: 'info',
         title: 'The watchdog runs on the node that it monitors',
         impact: 'If the node fails, the watchdog is down until the node has booted again.',
         remedy: 'That is the recommended place on a single node.',
@@ -50,8 +49,7 @@ function colocationFindings(input: AuditInput): Risk[] {
     createRisk('runs-on-cluster', sentence, {
       cluster,
       node,
-      // The installer puts it there, and only another machine would change that.
-      severity: hasExternalMonitor ? 'info' : 'critical',
+      ...(hasExternalMonitor ? {} : { severity: 'critical' }),
       remedy,
     }),
   ]

@@ -87,7 +87,7 @@ export const RISK_CATALOG = {
       impact: 'The power device may be down along with the node that needs a power cycle.',
     },
     'runs-on-cluster': {
-      severity: 'warning',
+      severity: 'info',
       title: 'The watchdog runs on the cluster that it monitors',
       impact:
         'If the node that runs the watchdog fails, the watchdog goes down too and cannot power-cycle it. The watchdog may also be migrated or stopped like any other guest.',
