@@ -1,6 +1,7 @@
 import type { CheckAlertName } from '../../alert-catalog/names.ts'
 import { assessGuest, explainDelay, listTroubledGuests } from '../../assessment/assess.ts'
 import type { ApplicationFailure } from '../../assessment/types.ts'
+import { adviseOnLocks, describeLeftoverLock } from '../../cluster/guest-locks.ts'
 import { indexGuestsById, isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { capitalize, formatDurationText, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
@@ -32,8 +33,10 @@ const toSubject = ({ guest }: ReportedGuest, { id }: ApplicationStatus) => `${gu
 
 const nameApplication = ({ name, host, title }: ApplicationStatus) => name ?? host ?? title
 
-const findDownAlert = (context: ClusterContext, subject: string) =>
-  context.open('PveApplicationDown').find((alert) => alert.subject === subject)
+const findAlert = (context: ClusterContext, name: CheckAlertName, subject: string) =>
+  context.open(name).find((alert) => alert.subject === subject)
+
+const findDownAlert = (context: ClusterContext, subject: string) => findAlert(context, 'PveApplicationDown', subject)
 
 /** Names what has failed. For one application this repeats the alert's summary, which a message then leaves out. */
 function describeFailures(reported: ReportedGuest, failed: readonly ApplicationStatus[], isMissing = false): string {
@@ -88,12 +91,20 @@ function explainNoRestart(reported: ReportedGuest, { isUncured }: ApplicationSta
     : ''
 }
 
+/** A lock prevents every restart. The reason for a withheld one has named it already. */
+function describeLock({ guest, mayRestart, restartHold }: ReportedGuest, { model }: ClusterContext): string {
+  return mayRestart && restartHold?.code === 'locked'
+    ? adviseOnLocks([guest], model)
+    : describeLeftoverLock(guest, model)
+}
+
 /** Replaces the advice to restart a guest if that has not helped, or if the watchdog sees a reason against it. */
 function adviseWithoutRestart(
   { guest, restart, mayRestart, restartHold }: ReportedGuest,
   isOwnerAtWork: boolean,
 ): string | undefined {
   const check = 'Open the guest’s console, and check the application and its log.'
+  if (mayRestart && restartHold?.code === 'several-fail' && restart?.stage !== 'failed') return check
   if (restart?.stage !== 'failed')
     return isOwnerAtWork || (mayRestart && restartHold)
       ? `${check} If this is routine, set how long it may be off.`
@@ -167,6 +178,7 @@ function listFindings(
         relapsedMs > 0 ? ' This time it has stayed down for more than an hour.' : '',
         describeFullDisk(reported, context),
         quiet === undefined ? explainNoRestart(reported, application) : ` ${quiet.sentence}`,
+        describeLock(reported, context),
       ]
       const together = selected
         .map((each) => each.application)
@@ -202,12 +214,13 @@ function findSubject(subject: string, context: ClusterContext) {
   return { guest, reported, application: reported?.applications.find((each) => toSubject(reported, each) === subject) }
 }
 
-function describeRetirement(guest: GuestModel): string {
+/** `names` are those of the applications that an alert has reported. The guest may have others that are still watched. */
+function describeRetirement(guest: GuestModel, names: readonly string[] = []): string {
   const name = formatGuestName(guest)
   if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
-  return guest.running
-    ? `The application in ${name} is no longer watched.`
-    : `${name} is stopped, so its applications are not checked.`
+  if (!guest.running) return `${name} is stopped, so its applications are not checked.`
+  const subject = names.length === 0 ? 'The application' : formatShortList(names).replace(/^port /, 'Port ')
+  return `${subject} in ${name} ${names.length > 1 ? 'are' : 'is'} no longer watched.`
 }
 
 /** Returns a clause such as `Jellyfin (port 8096) in media (130) answers again`. */
@@ -216,9 +229,6 @@ function describeAnswers(guest: GuestModel, applications: readonly ApplicationSt
   const isNamed = (applications[0]?.name ?? applications[0]?.host) !== undefined
   return `${isNamed ? titles : capitalize(titles)} in ${formatGuestName(guest)} ${applications.length === 1 ? 'answers' : 'answer'} again`
 }
-
-const isOpen = (context: ClusterContext, name: CheckAlertName, subject: string) =>
-  context.open(name).some((alert) => alert.subject === subject)
 
 const applicationDown: CheckAlert = {
   severity: 'critical',
@@ -246,8 +256,10 @@ const applicationDown: CheckAlert = {
   describeResolution(subject, context) {
     const { guest, application } = findSubject(subject, context)
     if (guest === undefined) return `Guest ${subject.split('/')[0]} was removed.`
-    if (application === undefined) return describeRetirement(guest)
-    if (!application.isAnswering) return describeAllowance(guest, [application]) ?? describeRetirement(guest)
+    const alert = findDownAlert(context, subject) ?? findAlert(context, 'PveApplicationMissing', subject)
+    if (application === undefined) return describeRetirement(guest, alert?.facts?.applicationNames)
+    if (!application.isAnswering)
+      return describeAllowance(guest, [application]) ?? describeRetirement(guest, [application.title])
     return `${describeAnswers(guest, [application])}.`
   },
 }
@@ -263,7 +275,7 @@ const applicationMissing: CheckAlert = {
   isReportedOnce: true,
   summary: (subjectName) => `${subjectName} has stopped answering`,
   findProblems: (context) =>
-    listFindings(context, ({ rings }, subject) => !rings && !isOpen(context, 'PveApplicationDown', subject)),
+    listFindings(context, ({ rings }, subject) => !rings && findDownAlert(context, subject) === undefined),
 }
 
 const findAnnouncement = ({ guest }: ReportedGuest, context: ClusterContext) =>
@@ -334,7 +346,7 @@ const applicationRestart: CheckAlert = {
     const answering = applications.filter(
       ({ state, isAnswering }) => isAnswering && state !== 'down' && state !== 'learning',
     )
-    if (answering.length === 0) return allowance ?? describeRetirement(guest)
+    if (answering.length === 0) return allowance ?? describeRetirement(guest, facts?.applicationNames)
     return `${describeAnswers(guest, answering)}, ${wasRestarted ? 'after' : 'without'} a restart by the watchdog.`
   },
 }
@@ -357,7 +369,7 @@ const applicationStalled: CheckAlert = {
       return {
         subject: guest.id,
         sentence: `During the backup of ${formatGuestName(guest)}, ${titles} did not answer for more than an hour.`,
-        facts: { applicationIds: stalled.map(({ id }) => id) },
+        facts: { applicationIds: stalled.map(({ id }) => id), applicationNames: stalled.map(nameApplication) },
       }
     }),
   isKnown: (context) => isGuestListFresh(context) && context.evidence.applications !== undefined,
@@ -366,11 +378,13 @@ const applicationStalled: CheckAlert = {
     if (reported === undefined) return `Guest ${subject} was removed.`
     const { guest, applications } = reported
     if (isSilenced(guest) || !guest.running) return describeRetirement(guest)
-    const { facts } = context.open('PveApplicationStalled').find((alert) => alert.subject === subject) ?? {}
+    const { facts } = findAlert(context, 'PveApplicationStalled', subject) ?? {}
     const answering = applications.filter(
       ({ id, origin, isIgnored }) => facts?.applicationIds?.includes(id) && origin !== 'found' && !isIgnored,
     )
-    return answering.length === 0 ? describeRetirement(guest) : `${describeAnswers(guest, answering)}.`
+    return answering.length === 0
+      ? describeRetirement(guest, facts?.applicationNames)
+      : `${describeAnswers(guest, answering)}.`
   },
 }
 

@@ -37,6 +37,7 @@ for (const [failure, kind, fields] of [
   ['has crashed', 'guest-stop'],
   ['freezes', 'guest-freeze', { state: 'io-error' }],
   ['hangs', 'guest-hang'],
+  ['has a dead application', 'application-die'],
 ])
   deepTest(`the ring for a guest with a leftover lock that ${failure} gives the command that unlocks it`, async () => {
     const { act, readRing } = await openWithPhone([CHECKED], { onboot: true })
@@ -91,6 +92,13 @@ deepTest('the announcement of a restart points to its button', async () => {
   expect(phone.posts).toMatchObject([{ text, labels: ['Cancel the restart'] }])
 })
 
+deepTest('the ring for a restart that a leftover lock prevents names the lock once, with its command', async () => {
+  const { act, readRing } = await openWithPhone([RESTARTED])
+  act('application-die')
+  act('guest-lock', { lock: 'snapshot' })
+  expect((await readRing()).match(/is locked|qm unlock 103/g)).toEqual(['is locked', 'qm unlock 103'])
+})
+
 const withName = (guest, name) => ({ ...guest, checks: guest.checks.map((check) => ({ ...check, name })) })
 
 for (const [situation, guests] of [
@@ -119,3 +127,21 @@ deepTest('the screen of a muted application does not say that it can wait, but t
   await wait(10)
   expect(await explain()).toContain('is muted now')
 })
+
+for (const [situation, rings, name, title] of [
+  ['rings', true, 'Map', 'Map'],
+  ['has no name', true, undefined, 'Port 8124'],
+  ['only warns', false, undefined, 'Home Assistant (port 8123)'],
+])
+  deepTest(`the last message about one of two applications that ${situation} and is dropped names it`, async () => {
+    const applications = [{ port: 8096 }, { port: rings ? 8124 : 8123 }]
+    const { port } = applications[1]
+    const { act, wait, choose, guestPosts } = await open({ discover: true }, { guest: { applications } })
+    if (rings) await choose({ do: 'add', protocol: 'http', port, path: '/', name })
+    await wait(rings ? 3 : 70)
+    act('application-die', { port })
+    await wait(8)
+    expect(await choose({ do: rings ? 'delete' : 'stop-watching', id: `${port}` })).toMatchObject({ ok: true })
+    await wait(3)
+    expect(guestPosts().at(-1)).toContain(`${title} in minecraft (103) is no longer watched`)
+  })
