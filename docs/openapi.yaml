@@ -313,7 +313,7 @@ paths:
                       watched: { type: integer }
                       unanswered: { description: "the watched applications that have `isUnanswered`, if any", type: integer }
                       portOnly: { description: the watched applications whose probe only opens a connection, type: integer }
-                      redirectOrLoginOnly: { description: "the others that answer with a redirect or a login prompt, if any", type: integer }
+                      redirectOrLoginOnly: { description: "the others that respond with a redirect or a login prompt, if any", type: integer }
                       down: { type: integer }
                       unknown: { type: integer, description: the watched applications that are not being probed now }
                       unwatchedGuests: { type: integer, description: the running guests in which no application is watched }
@@ -2202,13 +2202,13 @@ paths:
                               state:
                                 type: string
                                 enum: [ up, failing, down, unknown, learning, ignored ]
-                                description: "`failing` has not lasted long enough to be `down`, and `learning` has not answered for an hour yet"
+                                description: "`failing` has not lasted long enough to be `down`, and `learning` has not responded for an hour yet"
                               isEssential: { type: boolean, description: whether its failure alone justifies a restart of the guest }
                               isUnanswered: { description: "set if it only warns, its owner has not chosen either way, and it can be confirmed now", type: boolean, const: true }
                               detail: { description: "the result of the last probe, or why there was none", type: string }
                               downSince: { type: string, format: date-time, description: a timestamp in UTC }
                               watchesOnly:
-                                description: set if it answers with a redirect or a login prompt, as a proxy does while everything behind it is dead
+                                description: set if it responds with a redirect or a login prompt, as a proxy does while everything behind it is dead
                                 type: string
                                 enum: [ redirect, login ]
                               availability:
@@ -2371,7 +2371,7 @@ paths:
               properties:
                 by: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$", description: "the caller’s name, which is recorded in the event history" }
                 answers:
-                  description: answers for exactly these found applications instead; if one is refused, nothing changes
+                  description: choices for exactly these found applications instead; if one is refused, nothing changes
                   type: array
                   items:
                     type: object

@@ -295,7 +295,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.vmid }}{{ . }}{{ end }}{{ with $labels.application }}{{ if or $labels.vmid }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.vmid $labels.application }} in {{ end }}cluster {{ $labels.cluster }} has stopped answering'
+          summary: '{{ with $labels.vmid }}{{ . }}{{ end }}{{ with $labels.application }}{{ if or $labels.vmid }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.vmid $labels.application }} in {{ end }}cluster {{ $labels.cluster }} has stopped responding'
           description: An application that only warns has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop. It may be dead, or it may have been removed. Check it in the guest. If it was removed or this is routine, choose "Stop watching" or how long it may be off in the watchdog’s web UI.
           runbook_url: docs/runbook.md#pveapplicationmissing
       - alert: PveApplicationRestart
@@ -311,8 +311,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} has stopped answering during its backup'
-          description: An application that rings has not answered for an hour (or a longer `downAfter`) during the backup of its guest. Open the backup’s task log. If it is not making progress, stop the task.
+          summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} has stopped responding during its backup'
+          description: An application that rings has not responded for an hour (or a longer `downAfter`) during the backup of its guest. Open the backup’s task log. If it is not making progress, stop the task.
           runbook_url: docs/runbook.md#pveapplicationstalled
       - alert: PveGuestAddressLost
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestAddressLost"})
@@ -321,7 +321,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} has lost its IPv4 address'
-          description: A guest has had no IPv4 address for 15 minutes, and its applications answer only on IPv6. The alert ends after a week, because that may be intended. Check your DHCP server, and the network settings in the guest.
+          description: A guest has had no IPv4 address for 15 minutes, and its applications respond only on IPv6. The alert ends after a week, because that may be intended. Check your DHCP server, and the network settings in the guest.
           runbook_url: docs/runbook.md#pveguestaddresslost
       - alert: PveGuestDiskFull
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestDiskFull"})

@@ -29,7 +29,7 @@ const applicationSchema = z.object({
   origin: z.enum(APPLICATION_ORIGINS),
   state: z
     .enum(APPLICATION_STATES)
-    .describe('`failing` has not lasted long enough to be `down`, and `learning` has not answered for an hour yet'),
+    .describe('`failing` has not lasted long enough to be `down`, and `learning` has not responded for an hour yet'),
   isEssential: z.boolean().describe('whether its failure alone justifies a restart of the guest'),
   isUnanswered: z
     .literal(true)
@@ -41,7 +41,7 @@ const applicationSchema = z.object({
     .enum(SHALLOW_ANSWERS)
     .optional()
     .describe(
-      'set if it answers with a redirect or a login prompt, as a proxy does while everything behind it is dead',
+      'set if it responds with a redirect or a login prompt, as a proxy does while everything behind it is dead',
     ),
   availability: z
     .object({
@@ -87,7 +87,7 @@ export const applicationCountsSchema = z.object({
   watched: z.int(),
   unanswered: z.int().optional().describe('the watched applications that have `isUnanswered`, if any'),
   portOnly: z.int().optional().describe('the watched applications whose probe only opens a connection'),
-  redirectOrLoginOnly: z.int().optional().describe('the others that answer with a redirect or a login prompt, if any'),
+  redirectOrLoginOnly: z.int().optional().describe('the others that respond with a redirect or a login prompt, if any'),
   down: z.int(),
   unknown: z.int().describe('the watched applications that are not being probed now'),
   unwatchedGuests: z.int().describe('the running guests in which no application is watched'),
@@ -141,7 +141,7 @@ const confirmationRequest = guestOrderRequest.pick({ by: true }).extend({
   answers: z
     .array(guestOrderRequest.omit({ by: true }).extend({ id: applicationIdSchema, rings: z.boolean() }))
     .optional()
-    .describe('answers for exactly these found applications instead; if one is refused, nothing changes'),
+    .describe('choices for exactly these found applications instead; if one is refused, nothing changes'),
 })
 
 export const APPLICATION_ROUTES = {

@@ -28,7 +28,7 @@ async function recordDevice(name: string, script: string, ...options: string[]) 
 
 test('support --device writes a recording and says what it holds', async () => {
   const { exit, text, file } = await recordDevice('plug', 'echo on 41')
-  expect({ exit, text }).toEqual({ exit: 'ok', text: expect.stringContaining('2 answers to read-only requests') })
+  expect({ exit, text }).toEqual({ exit: 'ok', text: expect.stringContaining('2 responses to read-only requests') })
   expect(JSON.parse(readFileSync(file, 'utf8')).result).toEqual({ outlets: [{ outlet: '', state: 'on', watts: 41 }] })
 })
 

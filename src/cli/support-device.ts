@@ -22,7 +22,7 @@ export async function reportDevice(cli: Cli, file: string, name: string, withSen
   const { out } = cli.terminal
   out(`Wrote ${file}. Nothing was switched, and the file was not sent anywhere.`)
   for (const line of describeContents(name, recorded.recording)) out(`  - ${line}`)
-  if (recorded.omittedAnswers > 0) out(`The size limit left out ${formatCount(recorded.omittedAnswers, 'answer')}.`)
+  if (recorded.omittedAnswers > 0) out(`The size limit left out ${formatCount(recorded.omittedAnswers, 'response')}.`)
   if (recorded.failure !== undefined) out(`The watchdog could not read the device: ${recorded.failure}`)
   out('Names, addresses and serial numbers are replaced, and unknown fields keep only their name and type.')
   out(describeSentences(withSentences))
@@ -38,7 +38,7 @@ function describeContents(name: string, { driver, model, firmware, answers, meas
       : `the times of ${formatCount(cycles, 'power cycle')}`
   return [
     `the model (${model ?? 'unknown'}) and firmware (${firmware ?? 'unknown'}) of ${name}`,
-    `${formatCount(answers.length, 'answer')} to read-only requests`,
+    `${formatCount(answers.length, 'response')} to read-only requests`,
     ...(driver === 'ups' ? [] : [cyclesLine]),
   ]
 }

@@ -229,7 +229,7 @@ test('on a phone, the card of a dead application restarts its guest after a warn
   await shows(card(page, 'The newest message'), /Delivered by \S+ It rang because/)
   expect(await accessibilityProblems(page)).toEqual([])
   await button(card(page, 'Problem'), 'Restart guest').click()
-  await shows(dialog(page), /will be rebooted cleanly.*what still answers/)
+  await shows(dialog(page), /will be rebooted cleanly.*what still responds/)
   expect(await confirm(page, 'Restart guest')).toContain('is being restarted')
   await shows(card(page, 'Problem'), 'The guest is being restarted')
   expect(await button(page, 'Restart guest').count()).toBe(0)

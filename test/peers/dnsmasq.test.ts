@@ -65,6 +65,6 @@ describe.skipIf(missingPeers('dnsmasq'))('Debian’s dnsmasq in a simulated gues
     freeze()
     await wait(25)
     expect([countReboots(), phone.rings.length]).toEqual([1, 0])
-    expect(phone.posts.at(-1).text).toMatch(/DNS .* answers again, after a restart by the watchdog/)
+    expect(phone.posts.at(-1).text).toMatch(/DNS .* is responding again, after a restart by the watchdog/)
   })
 })

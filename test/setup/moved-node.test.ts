@@ -75,7 +75,7 @@ test('with --yes, a clone gets neither the entries nor the outlet of its origina
   )
   const before = site.written()
   const { output } = await site.setup('proxmox', { ...site.asRoot(), tokenId: 'watchdog@pve!clone' })
-  expect(output).toContain(`${old} still answers. It may be a clone`)
+  expect(output).toContain(`${old} still responds. It may be a clone`)
   const { hosts, proxmox } = site.written()
   expect([hosts[0], proxmox[0]]).toEqual([before.hosts[0], before.proxmox[0]])
   expect([hosts[1].address, hosts[1].power]).toEqual([site.address(), undefined])

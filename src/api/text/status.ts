@@ -42,7 +42,7 @@ export function formatIsolationNotice({ selfIsolated }: Status): string[] {
   return selfIsolated === undefined
     ? []
     : [
-        `No reference target has responded for ${formatDurationText(selfIsolated.agoMs)}: the watchdog may have lost its network connection. Automatic power cycles are on hold.`,
+        `No reference target has responded for ${formatDurationText(selfIsolated.agoMs)}: the watchdog may have lost its network connection. Automatic power cycles are suspended.`,
       ]
 }
 

@@ -51,9 +51,9 @@ function buildDeadApplication(
     cluster,
     guests: [guest],
     labels: { alertname: 'PveApplicationMissing', ...toGuestLabels(guest), application: String(port) },
-    summary: `${subject} has stopped answering`,
+    summary: `${subject} has stopped responding`,
     events: [],
-    ending: { atMs: endMs, title: `${subject} answers again`, lines },
+    ending: { atMs: endMs, title: `${subject} is responding again`, lines },
   }
 }
 

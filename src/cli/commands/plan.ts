@@ -12,7 +12,7 @@ export function planCommand(cli: Cli): Command {
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
-      '\nExamples:\n  proxmox-watchdog plan support.json\n  proxmox-watchdog state export night.json && proxmox-watchdog plan night.json\n  proxmox-watchdog state export | proxmox-watchdog plan -',
+      '\nExamples:\n  proxmox-watchdog plan support.json\n  proxmox-watchdog state export state.json && proxmox-watchdog plan state.json\n  proxmox-watchdog state export | proxmox-watchdog plan -',
     )
     .action(async (file: string, options: { readonly json?: boolean }) =>
       cli.setExitStatus(await showPlan(cli, file, options)),
@@ -28,7 +28,7 @@ async function showPlan(cli: Cli, file: string, { json }: { readonly json?: bool
   if (isRecord(input.value) && input.value.format === SUPPORT_FORMAT_NAME) return showReplay(cli, input.value, json)
   const parsed = parseStateSnapshot(input.value)
   if (!parsed.ok) {
-    const sentence = `${file} is neither a night that \`support\` wrote nor a state export from this version of the watchdog:\n  ${parsed.messages.join('\n  ')}`
+    const sentence = `${file} is neither a file that \`support\` wrote nor a state export from this version of the watchdog:\n  ${parsed.messages.join('\n  ')}`
     return fail(cli, { exit: 'no', sentence })
   }
   const result = previewNextDecision(parsed.snapshot)

@@ -68,7 +68,7 @@ export function setupCommand(cli: Cli): Command {
     )
     .option('--may-be-off <hosts>', 'the hosts and Backup Servers that are often off on purpose, separated by commas')
     .option('--always-on <hosts>', 'the hosts for which to undo --may-be-off')
-    .option('--watch-applications', 'try the common web ports of each guest, and watch the applications that answer')
+    .option('--watch-applications', 'try the common web ports of each guest, and watch the applications that respond')
     .option('--no-watch-applications', 'undo or decline --watch-applications')
     .option('--restart-guests', 'bring back guests that were running before a failure; includes --start-missed')
     .option('--no-restart-guests', 'undo or decline --restart-guests')

@@ -4,16 +4,16 @@ import type { NightOptions } from '../support-night.ts'
 
 const EXAMPLES = `
 Examples:
-  proxmox-watchdog support night.json --since 24h
+  proxmox-watchdog support support.json --since 24h
   proxmox-watchdog support strip.json --device strip`
 
 export function supportCommand(cli: Cli): Command {
   const device = new Option(
     '--device <name>',
-    'instead, record what this power device or UPS answers, without switching anything',
+    'instead, record the responses of this power device or UPS, without switching anything',
   ).conflicts(['since', 'journals'])
   return new Command('support')
-    .description('report a bad night or a device in one file, without secrets or names; nothing is sent anywhere')
+    .description('report a fault or a device in one file, without secrets or names; nothing is sent anywhere')
     .argument('<file>', 'the file to create')
     .option('--since <duration>', 'how far back the file goes (default: 24h)')
     .option('--sentences', 'add the text of events, messages, reasons and errors, which may contain names')

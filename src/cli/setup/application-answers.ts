@@ -125,7 +125,7 @@ async function askWhichRestart(session: SetupSession, guests: readonly GuestAppl
   if (candidates.length === 0) return []
   dialogue.print(
     'plain',
-    'A reboot cures many a dead application. The watchdog can try one before it rings, five minutes after a warning. It leaves a guest alone while another of its applications still answers, unless you mark the dead one as essential on the page.',
+    'A reboot cures many a dead application. The watchdog can try one before it rings, five minutes after a warning. It leaves a guest alone while another of its applications still responds, unless you mark the dead one as essential on the page.',
   )
   if (candidates.some(({ applications }) => applications.some(({ isDns }) => isDns)))
     dialogue.print('plain', DNS_RESTART_RULE)
@@ -151,5 +151,5 @@ function printReply(
   const { ok, sentence } = reply.ok ? reply.value : reply
   if (ok) dialogue.print('good', `${success} You can change that on the page.`)
   else
-    dialogue.print('error', `Your answer was not saved. ${sentence} You can give it on the page, under Applications.`)
+    dialogue.print('error', `Your choice was not saved. ${sentence} You can make it on the page, under Applications.`)
 }

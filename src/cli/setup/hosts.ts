@@ -178,7 +178,7 @@ async function tryHost(session: SetupSession, name: string): Promise<SetupResult
       const command = session.command(`setup proxmox --address ${address}`)
       dialogue.print(
         'warning',
-        `${name} answers on port 8006. If it is a Proxmox node, add it with this instead: ${command}`,
+        `${name} responds on port 8006. If it is a Proxmox node, add it with this instead: ${command}`,
       )
     }
     return { ok: true }

@@ -61,7 +61,7 @@ export async function offerEndpointAddresses(session: SetupSession, { name }: Co
       const remedy = `If it has moved, run \`${session.command('setup proxmox')}\` in a terminal.`
       dialogue.print(
         'warning',
-        `${node.name} is probed at ${address}, but its API answers only at ${node.address}. ${remedy}`,
+        `${node.name} is probed at ${address}, but its API responds only at ${node.address}. ${remedy}`,
       )
     } else if (await confirmMove(session, asProbed, node.address, false))
       replaceAddress(session, asProbed, node.address)
@@ -92,8 +92,8 @@ async function followMove(session: SetupSession, sighting: Sighting): Promise<st
 async function confirmMove({ dialogue }: SetupSession, node: KnownNode, to: string, answersAtOld: boolean) {
   const finding = `${to} has the name and the certificate of ${node.name}`
   if (answersAtOld)
-    dialogue.print('warning', `${finding}, but ${node.address} still answers. It may be a clone, or a second address.`)
-  else dialogue.print('plain', `${finding}, which no longer answers at ${node.address}.`)
+    dialogue.print('warning', `${finding}, but ${node.address} still responds. It may be a clone, or a second address.`)
+  else dialogue.print('plain', `${finding}, which no longer responds at ${node.address}.`)
   if (!dialogue.isAttended) return !answersAtOld
   return dialogue.confirm(`Has ${node.name} moved from ${node.address} to ${to}?`, !answersAtOld)
 }

@@ -25,7 +25,7 @@ export const ENVIRONMENT_VARIABLES = [
     name: 'HOSTS',
     configKey: '`hosts` (replaces the whole list)',
     description:
-      'Comma-separated list of hosts, each as `NAME=ADDRESS@OUTLET`. A host without `@OUTLET` is only monitored. IPv6 addresses go in brackets. Each host must answer on port 8006, so a NAS needs a file with `probes: [icmp]`.',
+      'Comma-separated list of hosts, each as `NAME=ADDRESS@OUTLET`. A host without `@OUTLET` is only monitored. IPv6 addresses go in brackets. Each host must respond on port 8006, so a NAS needs a file with `probes: [icmp]`.',
     example: 'pve1=192.168.1.105@0,pve2=192.168.1.106',
   },
   {

@@ -41,7 +41,7 @@ function findCheckError(check: CheckTarget): string | undefined {
     return 'a url already has its port, protocol and path'
   if ((protocol === 'tcp' || protocol === 'dns') && path !== undefined) return `a ${protocol} check has no path`
   const { username, password } = URL.parse(url ?? '') ?? {}
-  if (username || password) return 'remove the login from the url; a login page counts as an answer'
+  if (username || password) return 'remove the login from the url; a login page counts as a response'
   const endpoint = toEndpoint(check)
   if (url !== undefined && endpoint.port === 0) return 'the port must be between 1 and 65535'
   return explainForbiddenPort(endpoint)
@@ -117,7 +117,7 @@ export const applicationsSchema = section({
     .boolean()
     .optional()
     .describe(
-      'Try the common web ports and the DNS port of each running guest, and watch those that have answered for an hour. Default: false.',
+      'Try the common web ports and the DNS port of each running guest, and watch those that have responded for an hour. Default: false.',
     ),
   guests: z.array(guestSchema).max(MAX_GUESTS).prefault([]).describe('Checks and restarts for single guests.'),
 })

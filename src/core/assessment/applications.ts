@@ -17,7 +17,7 @@ const AFTER_SIGN_MS = 2.5 * MINUTE_MS
 
 /** An alert that is still firing does not ring while its guest has a later failure, or is coming back from one. */
 export const SUPERSEDED: Excuse = { code: 'superseded', sentence: 'Something else has happened to the guest since.' }
-const ANSWERING: Excuse = { code: 'answer', sentence: 'It has answered the last probe.' }
+const ANSWERING: Excuse = { code: 'answer', sentence: 'It has responded to the last probe.' }
 /** A boot is seen before its task, and may cure an application whose ring a console has held back. */
 const STARTING: Excuse = { code: 'boot', sentence: 'Its guest has just booted.' }
 const ONLY_WARNS: Excuse = { code: 'choice', sentence: 'You have chosen “Only warn” for it.' }

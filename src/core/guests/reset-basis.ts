@@ -9,7 +9,7 @@ import { MAX_DAILY_RESTARTS } from './applications/restart.ts'
 export function describeResetBasis({ evidence, heldBy }: RecordedReset): string[] {
   return [
     ...('applications' in evidence ? describeDeadApplications(evidence) : describeHang(evidence)),
-    heldBy === 'dry-run' ? 'Holds: none applied, except for dry-run mode.' : 'Holds: none applied.',
+    heldBy === 'dry-run' ? 'Only dry-run mode was in the way.' : 'Nothing was in the way.',
   ]
 }
 
@@ -22,7 +22,7 @@ function describeDeadApplications({ applications, recentRestarts, isOrdered }: R
   const down = applications.filter(({ isDown }) => isDown)
   return [
     `Applications: ${down.length} of ${applications.length} had failed for at least ${formatDurationText(DOWN_AFTER_MS)}, none of them with a 503.`,
-    'Guest: it had answered in this run, still had its address, and had no lock, task or pending change.',
+    'Guest: it had responded in this run, still had its address, and had no lock, task or pending change.',
     'Cluster: it had quorum, the guest’s storage was active, and no other guest had failed with it.',
     `Earlier restarts: ${recentRestarts} of ${MAX_DAILY_RESTARTS} in 24 hours.`,
   ]

@@ -90,7 +90,7 @@ export class GuestRemedyService implements GuestRemedies {
     const [hold] = listActiveHolds(state(), 'guest-remedy', { cluster, ...toHoldTarget(guest, model) }, clock.now())
     if (hold !== undefined) return refuse(hold.code, hold.sentence)
     if (order === 'restart' && monitor.restarts.isAnswering(guest))
-      return refuse('recovered', 'The guest’s applications answer again.')
+      return refuse('recovered', 'The guest’s applications are responding again.')
     return { ok: true, monitor, guest, warnings: this.#listWarnings(order, guest, monitor) }
   }
 

@@ -157,7 +157,7 @@ function previewUndoneConfirmation(subject: string, { state, isEssential }: Appl
       `A failure of ${subject} will give one warning and will not ring.`,
       ...(isEssential ? ['It will no longer be essential.'] : []),
     ],
-    against: state === 'down' ? ['Its open alert stays as it is, until it answers or you stop watching it.'] : [],
+    against: state === 'down' ? ['Its open alert stays as it is, until it responds or you stop watching it.'] : [],
   }
 }
 

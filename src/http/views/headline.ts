@@ -131,7 +131,7 @@ function describeFailing({ guests }: Site, summary: string): Headline | undefine
   if (names.length === 0) return undefined
   return {
     tone: 'warning',
-    sentence: `${formatShortList(names, 2, 1)} ${names.length === 1 ? 'is' : 'are'} not answering.`,
+    sentence: `${formatShortList(names, 2, 1)} ${names.length === 1 ? 'is' : 'are'} not responding.`,
     note: `That is not an outage yet. ${summary}`,
   }
 }

@@ -46,10 +46,10 @@ const REPLY_CODES = ['ENODATA', 'ENOTFOUND', 'ESERVFAIL', 'EREFUSED', 'ENOTIMP',
 export async function askNameServer(server: string): Promise<NameServerReply> {
   try {
     await systemDns.query([server], LOCAL_NAME)
-    return { outcome: 'answered', detail: 'the query was answered' }
+    return { outcome: 'answered', detail: 'the name server responded' }
   } catch (error) {
     const code = getErrorCode(error)
-    if (REPLY_CODES.includes(code)) return { outcome: 'answered', detail: `the query was answered with ${code}` }
+    if (REPLY_CODES.includes(code)) return { outcome: 'answered', detail: `the name server responded with ${code}` }
     if (code === 'ETIMEOUT') return { outcome: 'failed', detail: 'no reply to the query' }
     if (code === 'ECONNREFUSED') return { outcome: 'failed', detail: 'the port is closed or unreachable' }
     return { outcome: 'unknown', detail: `the watchdog could not send the query (${code})` }

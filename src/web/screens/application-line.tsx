@@ -122,7 +122,7 @@ function ApplicationDetails({ view, application }: Props) {
         <InlineText text={outlook.sentence} />
       </p>
       {application.watchesOnly && (
-        <p>A proxy answers like this while everything behind it is dead. Add a path that reaches the application.</p>
+        <p>A proxy responds like this while everything behind it is dead. Add a path that reaches the application.</p>
       )}
       {isEditable && state !== 'learning' && <RenameForm key={title} view={view} application={application} />}
       {isEditable && (

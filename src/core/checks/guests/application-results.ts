@@ -76,7 +76,7 @@ export function listApplicationRows(context: ClusterContext): CheckRow[] {
 
 export const APPLICATION_METRICS: Readonly<Record<string, CheckMetric>> = {
   proxmox_watchdog_application_up: {
-    help: '1 if a watched application answers, and 0 if it is failing or down. Absent while its state is unknown.',
+    help: '1 if a watched application responds, and 0 if it is failing or down. Absent while its state is unknown.',
     labels: ['guest', 'application'],
     samples: (context) =>
       listGuestReports(context).flatMap(({ guest, applications }) =>

@@ -43,8 +43,8 @@ function describeFailures(reported: ReportedGuest, failed: readonly ApplicationS
   const { guest } = reported
   const [only] = failed.length === 1 ? failed : []
   const failure = only
-    ? `${formatSubjectTitle(reported, only)} ${isMissing ? 'has stopped answering' : 'is down'}.`
-    : `In ${formatGuestName(guest)}, ${formatShortList(failed.map(({ title }) => title))} do not answer.`
+    ? `${formatSubjectTitle(reported, only)} ${isMissing ? 'has stopped responding' : 'is down'}.`
+    : `In ${formatGuestName(guest)}, ${formatShortList(failed.map(({ title }) => title))} are not responding.`
   const remark = guest.frozen === 'suspended' ? ` The VM is asleep. To wake it, run qm resume ${guest.vmid}.` : ''
   return `${failure}${describeExcess(failed)}${remark}`
 }
@@ -53,7 +53,7 @@ function describeProbes(
   { guest, address, isAddressConfirmed }: ReportedGuest,
   failed: readonly ApplicationStatus[],
 ): string {
-  const failures = [...Map.groupBy(failed, ({ detail = 'no answer' }) => stripFinalPeriod(detail))].map(
+  const failures = [...Map.groupBy(failed, ({ detail = 'no response' }) => stripFinalPeriod(detail))].map(
     ([detail, some]) =>
       `${formatShortList(some.map(({ id, host }) => (host === undefined ? `port ${id}` : id)))}: ${detail}`,
   )
@@ -87,7 +87,7 @@ function explainNoRestart(reported: ReportedGuest, { isUncured }: ApplicationSta
     return ' The guest is not being restarted. Another guest has failed too, which suggests a common cause.'
   if (restartHold !== undefined) return ` The guest is not being restarted. ${restartHold.sentence}`
   return lacksEssentialMark(reported)
-    ? ' Another application still answers. For an automatic restart, mark the dead one as essential.'
+    ? ' Another application still responds. For an automatic restart, mark the dead one as essential.'
     : ''
 }
 
@@ -146,7 +146,7 @@ function listHungBackupFindings(context: ClusterContext): Finding[] {
     const titles = formatShortList(hung.map(({ title }) => title))
     return hung.map((application) => ({
       subject: toSubject(reported, application),
-      sentence: `During the backup of ${formatGuestName(guest)}, storage ${application.hungBackup?.storage} went away, and ${titles} stopped answering.`,
+      sentence: `During the backup of ${formatGuestName(guest)}, storage ${application.hungBackup?.storage} went away, and ${titles} stopped responding.`,
       labels: { guest: guest.id },
       facts: {
         guestTitle: formatSubjectTitle(reported, application),
@@ -223,11 +223,11 @@ function describeRetirement(guest: GuestModel, names: readonly string[] = []): s
   return `${subject} in ${name} ${names.length > 1 ? 'are' : 'is'} no longer watched.`
 }
 
-/** Returns a clause such as `Jellyfin (port 8096) in media (130) answers again`. */
+/** Returns a clause such as `Jellyfin (port 8096) in media (130) is responding again`. */
 function describeAnswers(guest: GuestModel, applications: readonly ApplicationStatus[]): string {
   const titles = formatShortList(applications.map(({ title }) => title))
   const isNamed = (applications[0]?.name ?? applications[0]?.host) !== undefined
-  return `${isNamed ? titles : capitalize(titles)} in ${formatGuestName(guest)} ${applications.length === 1 ? 'answers' : 'answer'} again`
+  return `${isNamed ? titles : capitalize(titles)} in ${formatGuestName(guest)} ${applications.length === 1 ? 'is' : 'are'} responding again`
 }
 
 const applicationDown: CheckAlert = {
@@ -273,7 +273,7 @@ const applicationMissing: CheckAlert = {
   firstStep:
     'Check it in the guest. If it was removed or this is routine, choose "Stop watching" or how long it may be off in the watchdog’s web UI.',
   isReportedOnce: true,
-  summary: (subjectName) => `${subjectName} has stopped answering`,
+  summary: (subjectName) => `${subjectName} has stopped responding`,
   findProblems: (context) =>
     listFindings(context, ({ rings }, subject) => !rings && findDownAlert(context, subject) === undefined),
 }
@@ -355,12 +355,12 @@ const applicationStalled: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest',
   description:
-    'An application that rings has not answered for an hour (or a longer `downAfter`) during the backup of its guest.',
+    'An application that rings has not responded for an hour (or a longer `downAfter`) during the backup of its guest.',
   firstStep: 'Open the backup’s task log. If it is not making progress, stop the task.',
   forMs: 0,
   keepFiringMs: 0,
   isReportedOnce: true,
-  summary: (subjectName) => `${subjectName} has stopped answering during its backup`,
+  summary: (subjectName) => `${subjectName} has stopped responding during its backup`,
   findProblems: (context) =>
     listReports(context).flatMap(({ guest, applications }) => {
       const stalled = applications.filter(({ isStalled }) => isStalled)
@@ -368,7 +368,7 @@ const applicationStalled: CheckAlert = {
       const titles = formatShortList(stalled.map(({ title }) => title))
       return {
         subject: guest.id,
-        sentence: `During the backup of ${formatGuestName(guest)}, ${titles} did not answer for more than an hour.`,
+        sentence: `During the backup of ${formatGuestName(guest)}, ${titles} did not respond for more than an hour.`,
         facts: { applicationIds: stalled.map(({ id }) => id), applicationNames: stalled.map(nameApplication) },
       }
     }),

@@ -8,7 +8,7 @@ export const guestAddressLost: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest',
   description:
-    'A guest has had no IPv4 address for 15 minutes, and its applications answer only on IPv6. The alert ends after a week, because that may be intended.',
+    'A guest has had no IPv4 address for 15 minutes, and its applications respond only on IPv6. The alert ends after a week, because that may be intended.',
   firstStep: 'Check your DHCP server, and the network settings in the guest.',
   forMs: 15 * MINUTE,
   keepFiringMs: 0,
@@ -19,7 +19,7 @@ export const guestAddressLost: CheckAlert = {
       if (report?.lostAddress === undefined || isSilenced(guest)) return []
       return {
         subject: guest.id,
-        sentence: `${formatGuestName(guest)} no longer has the address ${report.lostAddress}. Its applications answer on IPv6, but whatever uses IPv4 cannot reach them.`,
+        sentence: `${formatGuestName(guest)} no longer has the address ${report.lostAddress}. Its applications respond on IPv6, but whatever uses IPv4 cannot reach them.`,
         suppressedBy: condition === 'working' ? undefined : 'The guest itself does not work.',
       }
     }),

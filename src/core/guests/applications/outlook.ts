@@ -83,7 +83,7 @@ export function predictFailure(
 
 function explainSilence({ excuse, notWatched }: ApplicationReport, { state, isUnchecked }: ApplicationStatus) {
   if (state === 'ignored') return 'You have stopped watching it.'
-  if (state === 'learning') return 'It is watched once it has answered for an hour, or you let it ring.'
+  if (state === 'learning') return 'It is watched once it has responded for an hour, or you let it ring.'
   if (state === 'down' || state === 'failing') return undefined
   return (excuse ?? notWatched)?.sentence ?? (isUnchecked ? 'It cannot be probed now.' : undefined)
 }

@@ -59,7 +59,7 @@ function toStatus(
   const isProbed = watched.guest.running === true && (excuse === undefined || backup !== undefined)
   const reply = state === 'ignored' ? undefined : health[id]?.reply
   const stall = watched.record.stalls?.find((each) => each.id === id)
-  const detail = isOnlyLooping(watched, id) ? 'it answers only now and then, as in a restart loop' : reply?.detail
+  const detail = isOnlyLooping(watched, id) ? 'it responds only now and then, as in a restart loop' : reply?.detail
   return {
     ...application,
     protocol: chooseProtocol(watched.record, application),
@@ -97,10 +97,10 @@ function explainNotWatched(watched: WatchedGuest): Hold | undefined {
   if (scan === undefined) return excuse ?? { code: 'unread', sentence: 'Its ports have not been tried yet.' }
   if (addressProblem !== undefined) return addressProblem
   if (listLearning(watched).length > 0)
-    return { code: 'learning', sentence: 'An application is watched once it has answered for an hour.' }
+    return { code: 'learning', sentence: 'An application is watched once it has responded for an hour.' }
   if (record.applications.length > 0)
     return { code: 'ignored', sentence: 'You have stopped watching its applications.' }
   return scan.isReachable
-    ? { code: 'nothing-found', sentence: `None of the common web ports answers at ${address}.` }
+    ? { code: 'nothing-found', sentence: `None of the common web ports responds at ${address}.` }
     : { code: 'unreachable', sentence: `${address} is out of the watchdog’s reach, or a firewall drops its probes.` }
 }

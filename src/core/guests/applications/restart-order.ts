@@ -121,7 +121,7 @@ function warnOfAnswering(watched: WatchedGuest): OrderWarning | undefined {
   if (answering.length === 0) return undefined
   return {
     code: 'answering',
-    sentence: `The restart will interrupt what still answers: ${formatShortList(answering.map(formatApplication))}.`,
+    sentence: `The restart will interrupt what still responds: ${formatShortList(answering.map(formatApplication))}.`,
     // An application in a restart loop answers now and then, and is what the restart is for.
     subjects: answering
       .filter(({ id }) => !isOnlyLooping(watched, id))

@@ -126,14 +126,14 @@ function findRestartHold(evidence: RestartEvidence): Hold | undefined {
     return { code: 'name-server', sentence: 'It is the name server, and its DNS is not down.' }
   if (announcement?.isAcknowledged) return { code: 'acknowledged', sentence: 'The failure has been acknowledged.' }
   if (applications.some(({ wasUnavailable }) => wasUnavailable))
-    return { code: 'unavailable', sentence: 'An application has answered with 503, as it does during an upgrade.' }
+    return { code: 'unavailable', sentence: 'An application has responded with 503, as it does during an upgrade.' }
   const reasons = listNewReasons(evidence)
   const inGuest = reasons.filter(({ isInGuest }) => isInGuest)
   if (inGuest.length === 0) return { code: 'elsewhere', sentence: 'The URL does not lead to the guest’s own address.' }
   if (!inGuest.some(({ hasAnsweredInThisRun }) => hasAnsweredInThisRun))
     return {
       code: 'never-answered',
-      sentence: 'The application has not been seen to answer since the guest started.',
+      sentence: 'The application has not been seen to respond since the guest started.',
     }
   if (!reasons.every(({ isOverdue }) => isOverdue))
     return { code: 'settling', sentence: 'The application is being given time to recover.' }

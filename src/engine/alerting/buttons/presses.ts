@@ -58,7 +58,7 @@ export class PressHandler {
     if (answer === undefined) return
     if (!mayAnswer(key) && !answer.hasActed) return
     const answered = await press.answer(answer.text, closeSignal)
-    if (!answered.ok) log('warn', `Could not answer a press on ${channel}: ${answered.sentence}`)
+    if (!answered.ok) log('warn', `Could not reply to a press on ${channel}: ${answered.sentence}`)
   }
 
   /** Returns undefined if the press is left waiting, to be answered later. */

@@ -96,7 +96,7 @@ deepTest('an application that a backup has frozen is one warning, also across re
   expect(guestPosts()).toEqual([expect.stringMatching(/WARNING.*during its backup/)])
   act('application-revive')
   await wait(6)
-  expect(guestPosts().at(-1)).toContain('Port 8096 in minecraft (103) answers again')
+  expect(guestPosts().at(-1)).toContain('Port 8096 in minecraft (103) is responding again')
   expect(requests()).toEqual([])
 })
 

@@ -25,7 +25,7 @@ test('the scan finds a name server, and serves it with a protocol that older cli
   await night.wait(3)
   const all = listApplicationViews(night.daemon()).flatMap(({ applications }) => applications)
   expect(all.filter(({ isDns }) => isDns)).toMatchObject([
-    { id: DNS_ID, title: 'DNS (port 53/udp)', protocol: 'tcp', state: 'up', detail: 'the query was answered' },
+    { id: DNS_ID, title: 'DNS (port 53/udp)', protocol: 'tcp', state: 'up', detail: 'the name server responded' },
   ])
   expect(night.probedAt(ADDRESS).filter((target) => target.includes(':53/'))).toEqual([])
 })
@@ -261,7 +261,7 @@ test('the page offers restarts for a name server, and explains them', async () =
   const choice = { do: 'allow-restart', isAllowed: true }
   const action = { order: 'choose-application', cluster: 'main', guest: night.guest.id, choice }
   const { will } = (await ask(night, (daemon) => buildPreview(daemon, action))).value
-  expect(will.join(' ')).toMatch(/A DNS that answers does not count.*essential only if.*once its DNS is down too/)
+  expect(will.join(' ')).toMatch(/A DNS that responds does not count.*essential only if.*once its DNS is down too/)
   night.choose(choice)
   expect((await findRows()).applications.map(({ url, outlook }) => [url, outlook.label])).toEqual([
     [undefined, 'Only warns, restarts if all fail'],

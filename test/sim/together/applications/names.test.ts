@@ -125,7 +125,7 @@ test.each([
 })
 
 test.each([
-  [{ protocol: 'dns', port: DNS }, /^The check works: the query was answered\./],
+  [{ protocol: 'dns', port: DNS }, /^The check works: the name server responded\./],
   [{ protocol: 'tcp', port: 8096 }, /^The check works/],
   [{ protocol: 'https', port: 8096 }, /The check fails now/],
   [{ protocol: 'http', port: 7000 }, /The check fails now: connection refused\./],

@@ -46,7 +46,7 @@ test('an application that a dead backup storage has frozen rings after 15 minute
   expect(guestPosts()).toEqual([expect.stringMatching(/CRITICAL.*storage dumps went away/s)])
   act('application-revive')
   await wait(3)
-  expect(guestPosts().at(-1)).toMatch(/RESOLVED.* answers again/)
+  expect(guestPosts().at(-1)).toMatch(/RESOLVED.* is responding again/)
   expect(requests()).toEqual([])
 })
 

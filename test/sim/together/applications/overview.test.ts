@@ -27,7 +27,7 @@ deepTest('the headline counts what is up, and a guest with a dead application co
   await wait(2)
   expect((await look()).headline).toMatchObject({
     tone: 'warning',
-    sentence: 'Port 8096 in minecraft is not answering.',
+    sentence: 'Port 8096 in minecraft is not responding.',
     note: expect.stringContaining('1 of 2 app'),
   })
   await wait(7)

@@ -94,7 +94,7 @@ test.each([false, true])('one of two applications causes a restart only if it is
   act('application-die', { port: 8096 })
   await wait(15)
   expect(requests()).toEqual(essential ? ['reboot'] : [])
-  expect(/CRITICAL.*still answers.*as essential/s.test(posts()[0])).toBe(!essential)
+  expect(/CRITICAL.*still responds.*as essential/s.test(posts()[0])).toBe(!essential)
 })
 
 /** The application on port 8096 is dead for good, and has had its restart. The one on port 81 answers. */
@@ -120,7 +120,7 @@ test.each([true, false])(
     expect(requests()).toEqual(['reboot', 'reboot'])
     const expected = [
       expect.stringMatching(/WARNING.*will be restarted in five/s),
-      expect.stringMatching(/RESOLVED.*port 81\) in minecraft \(103\) answers again, after a restart/s),
+      expect.stringMatching(/RESOLVED.*port 81\) in minecraft \(103\) is responding again, after a restart/s),
     ]
     expect(laterPosts()).toEqual(expected)
     await wait(30)
@@ -151,7 +151,7 @@ deepTest('the ring for a second application gives its own reason against a resta
   const { wait, act, laterPosts } = await openAfterFailedRestart()
   act('application-die', { port: 81, how: 503 })
   await wait(10)
-  expect(laterPosts()).toEqual([expect.stringMatching(/CRITICAL.*not being restarted.*answered with 503/s)])
+  expect(laterPosts()).toEqual([expect.stringMatching(/CRITICAL.*not being restarted.*responded with 503/s)])
 })
 
 const openConsole = ({ site }) =>
@@ -160,7 +160,7 @@ const openConsole = ({ site }) =>
   )
 
 test.each([
-  ['answered with 503', ({ act }) => act('application-die', { how: 503 })],
+  ['responded with 503', ({ act }) => act('application-die', { how: 503 })],
   ['pending changes', ({ act }) => act('guest-pending', { devices: { usb0: 'host=1-2' } })],
   ['has failed too', ({ act }) => act('application-die', { guest: 'postgres' })],
   ['not been seen to answer', ({ act }) => act('guest-reboot')],
@@ -292,7 +292,7 @@ deepTest.each([
   await wait(2)
   await wait(18)
   expect(posts().join()).not.toContain('not helped')
-  expect(posts().join()).toContain('answers again')
+  expect(posts().join()).toContain('is responding again')
 })
 
 deepTest('a restart gets its ten minutes again after a blackout that took the watchdog down too', async () => {

@@ -38,7 +38,7 @@ test('an application that refuses connections after a 503 causes no restart, eve
   act('application-die', { how: 'refuse' })
   site.watchdog.kill()
   await wait(12)
-  expect([posts(), requests()]).toEqual([[expect.stringContaining('answered with 503')], []])
+  expect([posts(), requests()]).toEqual([[expect.stringContaining('responded with 503')], []])
 })
 
 test('a reboot that the owner has begun in place of the watchdog’s is not stopped', async () => {

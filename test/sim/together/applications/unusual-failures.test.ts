@@ -117,7 +117,9 @@ test('the all-clear and the history name an application that a restart has cured
   const night = await open({ guests: [{ vmid: 103, restart: true, checks: [{ port: 8096, name: 'Films in 4K' }] }] })
   night.act('application-die')
   await night.wait(20)
-  expect(night.posts().at(-1)).toContain('Films in 4K (port 8096) in minecraft (103) answers again, after a restart')
+  expect(night.posts().at(-1)).toContain(
+    'Films in 4K (port 8096) in minecraft (103) is responding again, after a restart',
+  )
   const { problems } = await loadPastProblems(night.daemon())
   expect(problems.map(({ sentence }) => sentence)).toContainEqual(expect.stringMatching(/^Films in 4K in minecraft/))
 })

@@ -81,7 +81,7 @@ deepTest('applications that fail together in two guests are one ring, and each g
   expect(posts()).toEqual([expect.stringMatching(/CRITICAL Applications in .* and .* are down/)])
   act('application-revive')
   await wait(5)
-  expect(posts().slice(1)).toEqual([expect.stringMatching(/INFO.*minecraft \(103\) answers again\nStill open/)])
+  expect(posts().slice(1)).toEqual([expect.stringMatching(/INFO.*minecraft \(103\) is responding again\nStill open/)])
   act('application-revive', { guest: 'postgres' })
   await wait(5)
   expect(levels()).toEqual(['CRITICAL', 'INFO', 'RESOLVED'])

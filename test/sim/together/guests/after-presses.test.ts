@@ -56,7 +56,7 @@ test('a press after the application has recovered says so', async () => {
   act('guest-reboot')
   await wait(0.2)
   await press('Restart guest')
-  expect(phone.answers.join()).toContain('applications answer again')
+  expect(phone.answers.join()).toContain('applications are responding again')
 })
 
 test('a press on "Reset VM" is followed by no sound', async () => {

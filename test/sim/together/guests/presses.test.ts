@@ -120,7 +120,7 @@ test.each([
     die,
     RESTART,
     ({ guest }) => Object.assign(guest, { applications: [{ port: 8096 }] }),
-    /is down|answer again/,
+    /is down|responding again/,
   ],
   ['has got a pending change', die, RESTART, addPendingChange, /pending changes/],
 ])('a press does nothing to a guest that %s', async (_, strike, label, change, answer) => {

@@ -245,5 +245,5 @@ test('the warning about an application that does not ring gains no remedy', asyn
   await wait(5)
   act('application-die')
   await wait(15)
-  expect(phones.phone.posts.at(-1)).toMatchObject({ title: expect.stringContaining('stopped answering'), labels: [] })
+  expect(phones.phone.posts.at(-1)).toMatchObject({ title: expect.stringContaining('stopped responding'), labels: [] })
 })

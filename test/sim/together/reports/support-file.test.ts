@@ -157,8 +157,8 @@ async function openSiteWithResets(mode: 'act' | 'dry-run', audience?: Audience) 
 }
 
 deepTest.each([
-  ['act', 'guest-recovering', 'Holds: none applied.'],
-  ['dry-run', 'guest-hung', 'Holds: none applied, except for dry-run mode.'],
+  ['act', 'guest-recovering', 'Nothing was in the way.'],
+  ['dry-run', 'guest-hung', 'Only dry-run mode was in the way.'],
 ] as const)(
   'a panicked VM in %s mode is one message, keeps its evidence, and is replayed',
   async (mode, code, holds) => {

@@ -27,7 +27,8 @@ type Statement = keyof typeof STATEMENTS
 
 /** An all-clear says this about now, however long it has waited. The first group has the names of the guests. */
 const ANSWERING = [
-  /^(?:.* in )?(\w+ \(\d+\)) answers again/,
+  // `compare` also judges 0.9.0 and earlier, whose applications "answer".
+  /^(?:.* in )?(\w+ \(\d+\)) (?:is responding|answers) again/,
   /^The applications in (.+) are no longer reported as down/,
 ]
 

@@ -6,7 +6,7 @@ import { listBreaches } from './breaches.ts'
 
 const APPLICATION_DOWN = 'The application on port 8080 in photos (130) is down'
 const GUEST_DOWN = 'photos (130) is down but should be running'
-const ANSWERS = 'Port 8080 in photos (130) answers again'
+const ANSWERS = 'Port 8080 in photos (130) is responding again'
 const RUNS = 'photos (130) is running again'
 
 const ring = (minute, title = APPLICATION_DOWN, details = '') => ({ minute, title, details, loudness: 'ring' })
