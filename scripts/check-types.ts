@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process'
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { API, type Program } from 'typescript/unstable/async'
+import { API, type Program } from 'typescript/async'
 
 const TSC = fileURLToPath(new URL('../node_modules/.bin/tsc', import.meta.url))
 
@@ -23,11 +23,11 @@ Object.assign(process.env, { GOMAXPROCS: '1', GOGC: '400', GOMEMLIMIT: '2GiB' })
 
 const configs = process.argv.slice(2).map((folder) => resolve(folder, 'tsconfig.json'))
 const api = new API()
-const snapshot = await api.updateSnapshot({ openProjects: configs })
+const snapshot = await api.createSnapshot({ openProjects: configs })
 const checkedFiles = new Set<string>()
 const failedConfigs: string[] = []
 for (const config of configs) {
-  const program = snapshot.getProject(config)?.program
+  const program = snapshot.getConfiguredProject(config)?.program
   if (program === undefined) throw new Error(`${config} could not be loaded.`)
   const files = (await program.getSourceFileNames()).filter((file) => !checkedFiles.has(file))
   for (const file of files) checkedFiles.add(file)

@@ -3,8 +3,7 @@
  * `Value` defines the fields of a successful result, such as `{ value: T }`.
  */
 export type Result<Value = unknown, FailureType extends Failure = Failure> =
-  | ({ readonly ok: true } & Readonly<Value>)
-  | FailureType
+  ({ readonly ok: true } & Readonly<Value>) | FailureType
 
 /**
  * An expected failure. `sentence` is a message for the user and never contains a secret. `Extra` adds further fields.

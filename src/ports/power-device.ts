@@ -34,8 +34,7 @@ export type DeviceError = {
 }
 
 export type DeviceOutcome<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly error: DeviceError }
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: DeviceError }
 
 export function deviceFailure(error: DeviceError): DeviceOutcome<never> {
   return { ok: false, error }

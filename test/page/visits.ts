@@ -104,6 +104,7 @@ export async function watchForNotice(page: Page): Promise<() => Promise<string>>
       const list = document.querySelector<HTMLElement>('[aria-label=Outcome] ul')
       if (list === null || !list.checkVisibility()) return
       observer.disconnect()
+      // biome-ignore lint/performance/useDomNodeTextContent: the test reads what a person sees.
       resolve(list.innerText.replace(/\s+/g, ' '))
     })
     observer.observe(document.body, { childList: true, subtree: true })

@@ -13,15 +13,7 @@ import type { CommandOp } from '../../src/core/state/features/power.ts'
  * - `other-identity`: a different device responds this one time.
  */
 export type MishapKind =
-  | 'lost'
-  | 'late'
-  | 'slow'
-  | 'doubled'
-  | 'not-applied'
-  | 'unread'
-  | 'misread'
-  | 'refused'
-  | 'other-identity'
+  'lost' | 'late' | 'slow' | 'doubled' | 'not-applied' | 'unread' | 'misread' | 'refused' | 'other-identity'
 
 export type Mishap = {
   readonly kind: MishapKind

@@ -87,16 +87,7 @@ export type Incident = {
 }
 
 export type TimelineKind =
-  | 'fired'
-  | 'changed'
-  | 'escalated'
-  | 'note'
-  | 'muted'
-  | 'unmuted'
-  | 'acknowledged'
-  | 'sent'
-  | 'failed'
-  | 'resolved'
+  'fired' | 'changed' | 'escalated' | 'note' | 'muted' | 'unmuted' | 'acknowledged' | 'sent' | 'failed' | 'resolved'
 export type TimelineEntry = {
   readonly incident: number
   readonly atMs: number

@@ -10,16 +10,7 @@
  * - `entity`, `path`: an entity ID of Home Assistant, and a link of Redfish.
  */
 export type FieldKind =
-  | 'value'
-  | 'text'
-  | 'message'
-  | 'quantity'
-  | 'name'
-  | 'base64-name'
-  | 'id'
-  | 'child-id'
-  | 'entity'
-  | 'path'
+  'value' | 'text' | 'message' | 'quantity' | 'name' | 'base64-name' | 'id' | 'child-id' | 'entity' | 'path'
 
 /** Paths of fields by their kind. Keys are joined with `/`, arrays add nothing, and `#` stands for a number. */
 export type KnownFields = Partial<Record<FieldKind, readonly string[]>>

@@ -47,8 +47,7 @@ export function parseAcceptedRisk({ matchers: [mark, json] }: Pick<Silence, 'mat
 
 /** The reason why notifications for an incident are suppressed. */
 export type MuteCause =
-  | { readonly kind: 'silence'; readonly silence: Silence }
-  | { readonly kind: 'inhibition'; readonly source: Incident }
+  { readonly kind: 'silence'; readonly silence: Silence } | { readonly kind: 'inhibition'; readonly source: Incident }
 
 /**
  * Mutes an incident for the given cause, or unmutes it if the cause is undefined. Returns the same object if nothing

@@ -10,9 +10,7 @@ export type PowerGoal = 'on' | 'off' | 'cycle' | 'hands-off'
 
 /** The expiry of a power request. `release` means that the request lasts until its owner releases it. */
 export type RequestExpiry =
-  | { readonly at: Instant }
-  | { readonly renewedAt: Instant; readonly ttlMs: number }
-  | 'release'
+  { readonly at: Instant } | { readonly renewedAt: Instant; readonly ttlMs: number } | 'release'
 
 /**
  * A request to change or protect the power state of a host or outlet. A request does nothing by itself;

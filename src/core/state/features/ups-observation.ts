@@ -14,15 +14,7 @@ import type { Unreadiness } from './guest-repairs.ts'
  * - `unclear`: the status does not show the power source, such as `OFF` alone.
  */
 export type UpsPollOutcome =
-  | 'heard'
-  | 'stale'
-  | 'driver-gone'
-  | 'waiting'
-  | 'unreachable'
-  | 'refused'
-  | 'unknown-ups'
-  | 'broken'
-  | 'unclear'
+  'heard' | 'stale' | 'driver-gone' | 'waiting' | 'unreachable' | 'refused' | 'unknown-ups' | 'broken' | 'unclear'
 
 /** The result of one poll of a UPS. Values that the UPS did not report are undefined. */
 export type UpsReading = {

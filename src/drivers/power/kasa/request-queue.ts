@@ -29,8 +29,7 @@ const MAX_AUTH_FAILURES = AUTH_RETRY_DELAYS_MS.length + 1
 type RequestOrBuilder = KasaRequest | ((kind: TransportKind) => KasaRequest)
 
 export type QueryResult =
-  | { readonly ok: true; readonly value: JsonObject; readonly transport: TransportLabel }
-  | QueryFailure
+  { readonly ok: true; readonly value: JsonObject; readonly transport: TransportLabel } | QueryFailure
 
 const NO_RESPONSE_CAUSES: readonly FailureCause[] = ['refused', 'timeout', 'disconnected']
 const NON_RETRYABLE_CAUSES: readonly FailureCause[] = ['aborted', 'late', 'denied']

@@ -22,8 +22,7 @@ type PublishRequest = {
 export type NtfyMessage = PublishRequest & { readonly id: string; readonly time: number; readonly event: 'message' }
 
 type ParsedPublishRequest =
-  | { readonly publishRequest: PublishRequest }
-  | { readonly code: number; readonly error: string }
+  { readonly publishRequest: PublishRequest } | { readonly code: number; readonly error: string }
 
 const TOPIC_NAME_PATTERN = /^[-_A-Za-z0-9]{1,64}$/
 const MAX_ACTIONS = 3

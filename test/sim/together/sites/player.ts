@@ -12,8 +12,7 @@ export const ROOT = join(import.meta.dirname, '../../../..')
 
 export type Play = (story: Story) => Promise<Night>
 export type Job =
-  | { readonly kind: 'play'; readonly story: Story }
-  | { readonly kind: 'measure'; readonly night: OrdinaryNight }
+  { readonly kind: 'play'; readonly story: Story } | { readonly kind: 'measure'; readonly night: OrdinaryNight }
 
 /** Plays nights in a process of its own, because a night replaces global state, and needs a whole core. */
 export class Player implements Disposable {

@@ -4,8 +4,7 @@ import type { OutletReading } from '../../../../ports/power-device.ts'
 import { aliasField, type ChildTarget, type KasaOutlet, onTimeField, type Sysinfo, sanitizeText } from './dialect.ts'
 
 export type ParsedSysinfo =
-  | { readonly ok: true; readonly value: Sysinfo }
-  | { readonly ok: false; readonly reason: string }
+  { readonly ok: true; readonly value: Sysinfo } | { readonly ok: false; readonly reason: string }
 
 const CHILD_ID_PATTERN = /^[0-9A-Za-z_-]+$/
 

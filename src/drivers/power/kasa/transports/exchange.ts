@@ -57,8 +57,7 @@ export type ExchangeFailure = {
 }
 
 export type ExchangeResult =
-  | { readonly ok: true; readonly text: string; readonly transport: TransportLabel }
-  | ExchangeFailure
+  { readonly ok: true; readonly text: string; readonly transport: TransportLabel } | ExchangeFailure
 
 export type TransportLabel = 'klap-v2' | 'klap-v1' | 'legacy-xor' | 'aes' | 'tpap'
 

@@ -15,8 +15,7 @@ type PlainResponse = { readonly status: number; readonly body: Buffer; readonly 
  * request for the device to execute.
  */
 export type TransportResult =
-  | PlainResponse
-  | { readonly text: string; encryptResponse(plaintext: string): Buffer; endSession(): void }
+  PlainResponse | { readonly text: string; encryptResponse(plaintext: string): Buffer; endSession(): void }
 
 export const emptyResponse = (status: number): PlainResponse => ({ status, body: Buffer.alloc(0) })
 export const jsonResponse = (value: object): PlainResponse => ({

@@ -50,8 +50,7 @@ export function encrypt(keys: KlapKeys, seq: number, plaintext: string): Buffer 
 }
 
 export type KlapDecryptResult =
-  | { readonly ok: true; readonly text: string }
-  | { readonly ok: false; readonly reason: string }
+  { readonly ok: true; readonly text: string } | { readonly ok: false; readonly reason: string }
 
 /** Verifies the signature of a reply and decrypts it, or returns why that failed. */
 export function decrypt(keys: KlapKeys, seq: number, body: Buffer): KlapDecryptResult {
