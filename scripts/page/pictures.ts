@@ -23,7 +23,7 @@ async function logIn(page: Page, url: string): Promise<void> {
 /** Shows one node as its owner sees it after the first evening. */
 async function photographNode(browser: Browser): Promise<void> {
   await using site = await rehearseFirstEvening(PASSWORD)
-  const { page } = await openTab(browser, { colorScheme: 'light', viewport: { width: 1280, height: 900 } })
+  const { page } = await openTab(browser, { colorScheme: 'light', viewport: { width: 1280, height: 875 } })
   await logIn(page, site.url)
   await page.getByRole('heading', { name: /7 applications are up/ }).waitFor()
   await page.getByText('CPU').first().waitFor()
