@@ -37,10 +37,14 @@ export function findTopProblem(
   const reason = problems.find(
     ({ runbook, cluster = '' }) => UNREADABLE_ANCHORS.has(runbook) && unreadableClusters.includes(cluster),
   )
+  const outdatedIds = new Set(
+    problems.filter(({ cluster = '' }) => unreadableClusters.includes(cluster)).map(({ id }) => id),
+  )
   return (
     serious.find(({ id, kind, tone }) => kind === 'power' || tone === 'critical' || downIds.has(id)) ??
     rows.find(({ id }) => id === reason?.id) ??
-    planned
+    // A node can be off on purpose for months, so it must not hide the warnings about the rest of the site.
+    (planned && (serious.find(({ id }) => !outdatedIds.has(id)) ?? planned))
   )
 }
 
