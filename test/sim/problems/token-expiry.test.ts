@@ -30,7 +30,9 @@ test('a token of 90 days is reported 14 days and two days before it expires, als
   await wait(3)
   expect(listPosts()).toEqual([])
   await skipToDay(76)
-  expect(listPosts()).toEqual([expect.stringMatching(/WARNING The API token .* expires soon.*--replace-token/s)])
+  expect(listPosts()).toEqual([
+    expect.stringMatching(/WARNING The API token .* expires soon.*To replace it, run `.*--replace-token`/s),
+  ])
   await skipToDay(87)
   site.kill(2_000)
   await wait(3)

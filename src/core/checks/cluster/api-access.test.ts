@@ -15,7 +15,7 @@ const rejected = { errors: { status: { at: NOW, code: 'unauthorized', sentence: 
 it('a token that every node rejects raises one alert, which names the command that replaces it', () => {
   const findings = evaluateClusterFindings({ view: rejected }).filter(({ name }) => name === 'PveApiUnreadable')
   expect(findings).toMatchObject([
-    { subject: 'home', sentence: expect.stringContaining('setup proxmox --replace-token') },
+    { subject: 'home', sentence: expect.stringContaining('`proxmox-watchdog setup proxmox --replace-token`') },
   ])
 })
 

@@ -50,7 +50,7 @@ const apiUnreadableAlert: CheckAlert = {
       : `API requests to ${subjectName} are failing`,
   findProblems({ model, source }) {
     if (isRejectedEverywhere(model)) {
-      const sentence = `Proxmox rejects the watchdog’s credentials for cluster ${source}: the API token or its user was deleted, is disabled or has expired. ${BLOCKED} until you run: proxmox-watchdog setup proxmox --replace-token`
+      const sentence = `Proxmox rejects the watchdog’s credentials for cluster ${source}: the API token or its user was deleted, is disabled or has expired. ${BLOCKED} until you run \`proxmox-watchdog setup proxmox --replace-token\`.`
       const series = listRejectingEndpoints(model).map((endpoint) => ({ endpoint, code: 'unauthorized' }))
       return [{ subject: '', sentence, series }]
     }

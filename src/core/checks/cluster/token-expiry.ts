@@ -78,7 +78,7 @@ const tokenExpiring: CheckAlert = {
       leftMs < 0
         ? `${subject} expired on ${date}.`
         : `${subject} expires ${isLast ? 'within two days, ' : ''}on ${date}. Power cycles, shutdowns through the API and all checks will then be blocked.`
-    const sentence = `${situation} To replace it, run: proxmox-watchdog setup proxmox --replace-token`
+    const sentence = `${situation} To replace it, run \`proxmox-watchdog setup proxmox --replace-token\`.`
     return [{ subject: '', sentence, occurrenceId: `${token.expireS}/${isLast ? 'last' : 'first'}` }]
   },
   isKnown: ({ read }) => read(anyTokenReading).state !== 'unknown',
