@@ -188,7 +188,7 @@ function createKeyValueAccessors(sql: AlertSql): Pick<AlertRows, 'putRecord' | '
         return 'unreadable' in json ? json : { pair: [row.key as string, json.value] as const }
       }
       return sql
-        .readable('kept', decodeRow, 'select * from kept where kind = ? order by key', kind)
+        .readable('kept', decodeRow, 'select * from kept where kind = +? order by key', kind)
         .map(({ pair }) => pair)
     },
     deleteRecord(kind, key) {

@@ -26,7 +26,7 @@ const INSERT_EVENT = insertStatement('delivery_event', ['delivery', 'channel', '
 /** Selects the first channel name that sorts after the given name. This lists channels without a full table scan. */
 const SELECT_NEXT_CHANNEL = 'select min(channel) as channel from delivery where channel > ?'
 const COUNT_DELIVERIES = 'select count(*) from delivery where channel = ? and state = ?'
-const SELECT_OLDEST_DELIVERY = 'select created_ms from delivery where channel = ? and state = ? order by id limit 1'
+const SELECT_OLDEST_DELIVERY = 'select created_ms from delivery where channel = +? and state = +? order by id limit 1'
 
 type DeliveryAccessors = Pick<
   AlertRows,
@@ -52,10 +52,10 @@ export function createDeliveryAccessors(sql: AlertSql): DeliveryAccessors {
         .rows('select * from delivery where id in (select value from json_each(?)) order by id', encodeIds(ids))
         .map(decodeDelivery),
     listNotificationDeliveries: (notification) =>
-      sql.rows('select * from delivery where notification = ? order by id', notification).map(decodeDelivery),
+      sql.rows('select * from delivery where notification = +? order by id', notification).map(decodeDelivery),
     listDeliveryEvents: (id) =>
       sql
-        .rows('select * from delivery_event where delivery = ? and told_by is null order by id', id)
+        .rows('select * from delivery_event where delivery = +? and told_by is null order by id', id)
         .map(decodeAlertEvent),
   }
 }
@@ -79,12 +79,12 @@ export function listDeliveries(sql: AlertSql, query: DeliveryQuery): readonly De
       .rows('select * from delivery where id < ? order by id desc limit +?', beforeId, limit)
       .map(decodeDelivery)
   }
-  const channelClause = channel === undefined ? '' : 'channel = ? and '
+  const channelClause = channel === undefined ? '' : 'channel = +? and '
   const channelParams: SQLInputValue[] = channel === undefined ? [] : [channel]
   return [...new Set(states ?? DELIVERY_STATES)]
     .flatMap((state) =>
       sql.rows(
-        `select * from delivery where ${channelClause}state = ? and id < ? order by id desc limit +?`,
+        `select * from delivery where ${channelClause}state = +? and id < ? order by id desc limit +?`,
         ...channelParams,
         state,
         beforeId,
@@ -103,7 +103,7 @@ function listIncidentDeliveries(sql: AlertSql, incident: number, query: Delivery
   const { channel = null, states = DELIVERY_STATES, beforeId = Number.MAX_SAFE_INTEGER } = query
   return sql
     .rows(
-      `select * from delivery where id in (select delivery from delivery_event where incident = ?) and id < ?
+      `select * from delivery where id in (select delivery from delivery_event where incident = +?) and id < ?
        and channel = coalesce(?, channel) and state in (select value from json_each(?)) order by id desc limit +?`,
       incident,
       beforeId,
@@ -164,7 +164,7 @@ export function createQueueAccessors(sql: AlertSql): QueueAccessors {
       )
       const row = sql.queryRow(
         `select * from delivery indexed by delivery_order
-         where channel = ? and state = 'queued' and waiting = 0 and due_ms <= ? order by priority, id limit 1`,
+         where channel = +? and state = 'queued' and waiting = 0 and due_ms <= ? order by priority, id limit 1`,
         channel,
         nowMs,
       )
@@ -176,7 +176,7 @@ export function createQueueAccessors(sql: AlertSql): QueueAccessors {
     listQueuedDeliveries: (channel, limit) =>
       sql
         .rows(
-          `select * from delivery where channel = ? and state = 'queued' order by id limit +?`,
+          `select * from delivery where channel = +? and state = 'queued' order by id limit +?`,
           channel,
           clampPageSize(limit),
         )
@@ -186,7 +186,7 @@ export function createQueueAccessors(sql: AlertSql): QueueAccessors {
         .rows(
           `select * from delivery where state = 'queued' and id <> ? and id in (
              select delivery from delivery_event
-             where incident in (select value from json_each(?)) and channel = ? and told_by is null
+             where incident in (select value from json_each(?)) and channel = +? and told_by is null
            ) order by id limit +?`,
           excludedId,
           encodeIds(incidents),
@@ -212,7 +212,7 @@ export function createQueueAccessors(sql: AlertSql): QueueAccessors {
 function nextDeliveryMs(sql: AlertSql, channel: string): number | undefined {
   const dueTimes = [0, 1].map((waiting) =>
     sql.selectNumber(
-      `select min(due_ms) from delivery where channel = ? and state = 'queued' and waiting = ?`,
+      `select min(due_ms) from delivery where channel = +? and state = 'queued' and waiting = +?`,
       channel,
       waiting,
     ),
@@ -269,7 +269,7 @@ function getChannelEventState(sql: AlertSql, channel: string, key: string): Deli
 function getEventDeliveryState(sql: AlertSql, key: string): 'delivered' | 'held' | 'unknown' {
   const states = sql
     .rows(
-      'select delivery.state from delivery_event join delivery on delivery.id = coalesce(told_by, delivery) where key = ?',
+      'select delivery.state from delivery_event join delivery on delivery.id = coalesce(told_by, delivery) where key = +?',
       key,
     )
     .map((row) => row.state)

@@ -86,7 +86,7 @@ function listDueEvents(sql: AlertSql, nowMs: number, limit: number): readonly De
 function listDueGroups(sql: AlertSql, nowMs: number, limit: number): readonly GroupId[] {
   return SEVERITIES_BY_URGENCY.flatMap((_, urgency) =>
     sql.rows(
-      'select receiver, group_key from held_group where urgency = ? and due_ms <= ? order by due_ms, first_id limit +?',
+      'select receiver, group_key from held_group where urgency = +? and due_ms <= ? order by due_ms, first_id limit +?',
       urgency,
       nowMs,
       limit,
@@ -96,7 +96,7 @@ function listDueGroups(sql: AlertSql, nowMs: number, limit: number): readonly Gr
 
 function listGroupEvents(sql: AlertSql, { receiver, group }: GroupId, limit: number): DeferredAlertEvent[] {
   return sql
-    .rows('select * from held where receiver = ? and group_key = ? order by id limit +?', receiver, group, limit)
+    .rows('select * from held where receiver = +? and group_key = +? order by id limit +?', receiver, group, limit)
     .map(decodeHeldEvent)
 }
 
@@ -106,7 +106,7 @@ function rebuildGroupRow(sql: AlertSql, { receiver, group }: GroupId): void {
   sql.run(
     `insert into held_group (receiver, group_key, urgency, due_ms, first_id)
      select receiver, group_key, min(urgency), min(due_ms), min(id) from held
-     where receiver = ? and group_key = ? group by receiver, group_key`,
+     where receiver = +? and group_key = +? group by receiver, group_key`,
     receiver,
     group,
   )

@@ -75,13 +75,13 @@ export function createIncidentAccessors(sql: AlertSql): IncidentAccessors {
     name === undefined
       ? []
       : select(
-          `indexed by incident_own_by_${label} where status = 'firing' and source = 'own' and ${label} = ? order by id`,
+          `indexed by incident_own_by_${label} where status = 'firing' and source = 'own' and ${label} = +? order by id`,
           name,
         )
   return {
     findFiringIncident: (fingerprint) =>
       select(`indexed by incident_firing where fingerprint = ? and status = 'firing'`, fingerprint)[0],
-    findLatestIncident: (fingerprint) => select('where fingerprint = ? order by id desc limit 1', fingerprint)[0],
+    findLatestIncident: (fingerprint) => select('where fingerprint = +? order by id desc limit 1', fingerprint)[0],
     incidents: (ids) => select('where id in (select value from json_each(?)) order by id', encodeIds(ids)),
     firingIncidents: (afterId, limit) =>
       select(`where status = 'firing' and id > ? order by id limit +?`, afterId, clampPageSize(limit)),
@@ -124,7 +124,7 @@ export function listIncidents(sql: AlertSql, { status, limit, beforeId }: Incide
     : sql.readable(
         'incident',
         decodeIncident,
-        'select * from incident where status = ? and id < ? order by id desc limit +?',
+        'select * from incident where status = +? and id < ? order by id desc limit +?',
         status,
         idLimit,
         clampPageSize(limit),
@@ -240,13 +240,13 @@ export function createTimelineAccessors(
     },
     timeline: (incident, limit) =>
       sql
-        .rows('select * from timeline where incident = ? order by id desc limit +?', incident, clampPageSize(limit))
+        .rows('select * from timeline where incident = +? order by id desc limit +?', incident, clampPageSize(limit))
         .map(decodeTimelineEntry)
         .reverse(),
     findNewestPost: (incidents, untilMs = Number.MAX_SAFE_INTEGER) =>
       sql
         .rows(
-          'select * from timeline where id = (select max(id) from timeline where incident in (select value from json_each(?)) and kind = ? and at_ms <= ?)',
+          'select * from timeline where id = (select max(id) from timeline where incident in (select value from json_each(?)) and kind = +? and at_ms <= ?)',
           encodeIds(incidents),
           POST_KIND,
           untilMs,
@@ -257,7 +257,7 @@ export function createTimelineAccessors(
 
 function trimTimeline(sql: AlertSql, incident: number): void {
   sql.run(
-    'delete from timeline where incident = ? and id <= (select id from timeline where incident = ? order by id desc limit 1 offset ?)',
+    'delete from timeline where incident = +? and id <= (select id from timeline where incident = +? order by id desc limit 1 offset ?)',
     incident,
     incident,
     MAX_TIMELINE_ENTRIES,

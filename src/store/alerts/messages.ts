@@ -41,14 +41,14 @@ export function createMessageAccessors(
 
 function findPostedMessage(sql: AlertSql, channel: string, incident: number): PostedMessage | undefined {
   const id = sql.selectNumber(
-    'select max(message) from message_incident where channel = ? and incident = ?',
+    'select max(message) from message_incident where channel = +? and incident = +?',
     channel,
     incident,
   )
   if (id === undefined) return undefined
   const ref = sql.queryRow('select ref from message where id = ?', id)?.ref
   if (typeof ref !== 'string') return undefined
-  const incidents = sql.rows('select incident from message_incident where message = ? order by place', id)
+  const incidents = sql.rows('select incident from message_incident where message = +? order by place', id)
   return { ref, incidents: incidents.map((row) => row.incident as number) }
 }
 

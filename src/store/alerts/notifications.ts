@@ -53,7 +53,7 @@ export function createNotificationAccessors(sql: AlertSql): NotificationAccessor
       return row === undefined ? undefined : decodeNotification(row)
     },
     listNotificationEvents: (id) =>
-      sql.rows('select * from notification_event where notification = ? order by id', id).map(decodeAlertEvent),
+      sql.rows('select * from notification_event where notification = +? order by id', id).map(decodeAlertEvent),
     listDueNotifications: (nowMs, limit) =>
       sql
         .rows(
@@ -65,7 +65,7 @@ export function createNotificationAccessors(sql: AlertSql): NotificationAccessor
     listOpenNotifications: (incident) =>
       sql
         .rows(
-          `select * from notification where state = 'open' and id in (select notification from notification_event where incident = ?) order by id`,
+          `select * from notification where state = 'open' and id in (select notification from notification_event where incident = +?) order by id`,
           incident,
         )
         .map(decodeNotification),

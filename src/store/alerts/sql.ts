@@ -9,8 +9,8 @@ export type QuarantinedAlertRow = { readonly table: string; readonly id: number;
 /**
  * Runs SQL statements on the alert tables and caches the prepared statements. All methods throw SQLite errors.
  *
- * Write a variable limit as `limit +?`. Without the plus sign, SQLite's planner reads the value, and so compiles the
- * statement again on every call.
+ * Write a variable limit as `limit +?`, and an equality in a sorted or joined query as `= +?`. Without the plus sign,
+ * SQLite's planner reads the value, and so compiles the statement again on every call.
  */
 export class AlertSql {
   readonly #database: DatabaseSync
