@@ -701,7 +701,7 @@ paths:
             schema:
               type: object
               properties:
-                file: { type: string, maxLength: 4096, format: starts_with, pattern: ^\/.*, description: "the path of the backup file, which must not exist yet" }
+                file: { type: string, maxLength: 4096, pattern: ^\/.*, description: "the path of the backup file, which must not exist yet" }
               required: [ file ]
               additionalProperties: false
       responses:
