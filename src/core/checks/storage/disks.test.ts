@@ -294,6 +294,16 @@ describe('I/O errors', () => {
     expect([23, 25].map(resolved)).toEqual([0, 1])
   })
 
+  test('a USB disk that is unplugged is reported for its errors only if they are recent', () => {
+    const { value: previous } = poll([HDD, entry('sdc', 'usb', 'S2')], {}, { agoS: 3_600 })
+    const unplugged = poll([HDD], {}, { previous }).value
+    const countAlerts = (hours: number) => {
+      const scene = { ...logged('kernel', 'I/O error, dev sdc, sector 8 op 0x0:(READ)'), journalAgeS: hours * 3_600 }
+      return evaluateCheck(diskErrors, withDisks(unplugged, scene)).failing.length
+    }
+    expect([23, 25].map(countAlerts)).toEqual([1, 0])
+  })
+
   test.each<[string, CheckScenario['evidence']]>([
     ['the watchdog has restarted', { watchedSince: ago(60) }],
     ['the journal cannot be read', { journalErrors: { pve1: { code: 'timeout', sentence: 'No response.' } } }],

@@ -96,6 +96,12 @@ function haveErrorsEnded(
   return isDiskReplaced(context, node, disk, at, facts)
 }
 
+/** Errors that were over before their disk left must not raise the alert again whenever it is unplugged. */
+function haveEndedBeforeRemoval(context: ClusterContext, { node, disk, at }: NodeDiskError): boolean {
+  const { missingAt } = findReportedDisk(context, node, disk, at).disk ?? {}
+  return missingAt !== undefined && elapsedMs(at, missingAt) > context.threshold(IO_ERROR_QUIET_PERIOD, { node })
+}
+
 function describeErrors(context: ClusterContext, { node, disk, at }: NodeDiskError): string {
   const errors = ' has I/O errors: the kernel has logged failed reads or writes.'
   if (findReportedDisk(context, node, disk, at).disk?.missingAt === undefined) return errors
@@ -114,6 +120,7 @@ const diskIoErrors: CheckAlert = {
   findProblems: (context) =>
     listDiskErrors(context)
       .filter(({ node, disk, at }) => !haveErrorsEnded(context, node, disk, at))
+      .filter((error) => !haveEndedBeforeRemoval(context, error))
       .map((error) => buildDiskFinding(context, error.node, error.disk, describeErrors(context, error))),
   isKnown: keepFiringUntil('PveDiskIoErrors', (context, { subject, since, facts }) => {
     const [node, disk] = splitNodeSubject(subject)

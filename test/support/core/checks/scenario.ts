@@ -77,6 +77,8 @@ export type CheckScenario = {
   readonly readings?: readonly (readonly [reading: Reading, node: string, value: unknown, ageS?: number])[]
   /** The journal lines that each node has just logged. */
   readonly journal?: Readonly<Record<string, readonly string[]>>
+  /** The age of those lines, if they are not new. */
+  readonly journalAgeS?: number
   /**
    * The open alerts. Each subject begins with the name of the source: `home` for a cluster or `vault` for a Backup
    * Server.
@@ -103,7 +105,7 @@ export function runCheckScenario(checks: readonly AnyCheck[], scenario: CheckSce
     ...new Set(checks.flatMap(({ journals = [], quotedJournals = [] }) => [...journals, ...quotedJournals])),
   ]
   for (const [node, lines] of Object.entries(scenario.journal ?? {}))
-    applyJournalLines(journals, journalReadings, lines, { node, now })
+    applyJournalLines(journals, journalReadings, lines, { node, now: ago(scenario.journalAgeS ?? 0, now) })
   const inputs = { ...scenario, readings, journals, settings: { thresholds: {}, overrides: [], ...scenario.settings } }
   if (checks[0]?.source === 'backup-server') {
     return runChecks('backup-server', checks, createBackupServerContext('vault', now, [model], inputs))
