@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { buildClusterViews, guest, NOW, NOW_S, task, timedReading } from '../../../test/support/core/cluster/lab.ts'
-import { isLockInUse } from './guest-locks.ts'
+import { adviseOnLocks, isLockInUse } from './guest-locks.ts'
 import { buildClusterModel } from './model.ts'
 
 test.each([
@@ -17,4 +17,13 @@ test.each([
 ])('a %s lock with %s is in use: %s', (lock, _, isInUse, spec) => {
   const model = buildClusterModel(buildClusterViews({ guests: [guest(100, 'pve1', { lock })], ...spec }), NOW)
   expect(isLockInUse(model.guests[0], model)).toBe(isInUse)
+})
+
+test.each([
+  ['a lock that a backup has left', 'backup', [], ' If nothing is using the lock, run `qm unlock 100`.'],
+  ['the lock of a running backup', 'backup', [task('vzdump', 'pve1')], ''],
+  ['the lock of a hibernated VM', 'suspended', [], ''],
+])('only a leftover lock gets the command that removes it: %s', (_, lock, tasks, advice) => {
+  const model = buildClusterModel(buildClusterViews({ guests: [guest(100, 'pve1', { lock })], tasks }), NOW)
+  expect(adviseOnLocks(model.guests, model)).toBe(advice)
 })
