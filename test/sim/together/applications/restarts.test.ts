@@ -147,6 +147,21 @@ deepTest('a second application that its restart does not cure either rings, and 
   expect(laterPosts()).toEqual([expect.stringContaining('WARNING'), expect.stringMatching(/CRITICAL.*not helped/s)])
 })
 
+deepTest('an application that dies just before the restart for another has had its restart too', async () => {
+  const ports = [8096, 81].map((port) => ({ port, essential: true }))
+  const { wait, act, guestPosts, requests } = await open(withRestart({ checks: ports }), {
+    guest: { applications: ports },
+  })
+  act('application-die', { port: 8096, survivesRestart: true })
+  await wait(6)
+  act('application-die', { port: 81, survivesRestart: true })
+  await wait(25)
+  expect(requests()).toEqual(['reboot'])
+  const rings = guestPosts().filter((text) => text.includes('CRITICAL'))
+  expect(rings.at(-1)).toMatch(/port 81.*not helped/s)
+  expect(guestPosts().join()).not.toContain('not being restarted')
+})
+
 deepTest('the ring for a second application gives its own reason against a restart', async () => {
   const { wait, act, laterPosts } = await openAfterFailedRestart()
   act('application-die', { port: 81, how: 503 })
