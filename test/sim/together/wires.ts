@@ -97,7 +97,7 @@ export class Wires {
       return { ...fail(code, sentence, status === 500 && code !== 'no-quorum'), deadService }
     }
     const at = clock.now()
-    const clockS = (this.#site.epochMs + this.#site.time.nowMs) / 1000
+    const clockS = (this.#site.epochMs + this.#site.time.nowMs + (node?.clockSkewMs ?? 0)) / 1000
     return { ok: true, value: { text, droppedBytes: 0, at, clockS, clockOursS: at.wallMs / 1000 } }
   }
 

@@ -140,10 +140,10 @@ function rewordGuestAlert(site: ProblemContext | undefined, alert: ProblemAlert)
   const { name, labels, guestState, isBooting, guestTitle = labels.guest } = alert
   if (name === 'ProxmoxGuestHung' || name === 'PveGuestStuck') return withConsole(alert)
   if (name === 'PveGuestDown' && alert.stoppedAgainMs !== undefined)
-    return quoteFailedStart({ ...alert, summary: `${guestTitle} is down again` }, site)
+    return describeLatestStop({ ...alert, summary: `${guestTitle} is down again` }, site)
   if (name === 'PveGuestDown' && isBooting)
     return { ...alert, description: `${guestTitle} has been started, but has not shown a sign of life yet.` }
-  if (guestState !== 'intended') return quoteFailedStart(alert, site)
+  if (guestState !== 'intended') return describeLatestStop(alert, site)
   if (isAboutSleep(site, labels)) return { ...alert, summary: `${guestTitle} has gone to sleep` }
   if (name !== 'PveGuestDown') return alert
   return {
@@ -189,14 +189,15 @@ function adviseOnCurrentLockout({ source, status, labels }: Incident, site: Prob
   return isLockout && site !== undefined ? adviseOnLockout(site.state, labels.host ?? '') : undefined
 }
 
-/** A start can fail long after the alert about the stopped guest was worded. */
-function quoteFailedStart(alert: ProblemAlert, site: ProblemContext | undefined): ProblemAlert {
+/** A start can fail, or end in a further stop, long after the alert about the stopped guest was worded. */
+function describeLatestStop(alert: ProblemAlert, site: ProblemContext | undefined): ProblemAlert {
   const { name, status, labels } = alert
   if (site === undefined || name !== 'PveGuestDown' || status !== 'firing') return alert
   const guest = findAlertGuest(site, labels)
   const context = findCheckContext(site, labels.cluster)
   if (guest === undefined || context === undefined) return alert
-  const advice = adviseOnFailedStart(guest, context)?.firstStep
+  const usualAdvice = alert.stoppedAgainMs === undefined ? undefined : findAlertDefinition(name)?.firstStep
+  const advice = adviseOnFailedStart(guest, context)?.firstStep ?? usualAdvice
   return advice === undefined ? alert : { ...alert, description: `${describeStoppedGuest(guest, context)} ${advice}` }
 }
 

@@ -196,6 +196,24 @@ test('a VM that its owner has stopped and started is not running again while it 
   expect(posts().filter((text) => text.includes('RESOLVED'))).toEqual([ALL_CLEAR])
 })
 
+test('the ring for a crash in the boot after the owner’s stop does not blame the owner', async () => {
+  const { site, wait, posts } = await openAfterOwnStop()
+  await wait(2)
+  expect(site.act({ kind: 'guest-stop', guest: 'wiki' })).toBe(true)
+  await wait(5)
+  expect(posts()).toEqual([OWN_STOP, expect.stringMatching(/CRITICAL.*is down again.*Start the guest/s)])
+  expect(posts().map((text) => text.includes('It was stopped by'))).toEqual([true, false])
+})
+
+deepTest('a sign of life ends the wait although the node’s clock was set back during the boot', async () => {
+  const { site, wait, posts, finishBoot } = await openAfterOwnStop()
+  await wait(2)
+  expect(site.act({ kind: 'clock-skew', host: 'pve1', skewMs: -3_600_000 })).toBe(true)
+  await wait(7)
+  await finishBoot()
+  expect(posts()).toContainEqual(ALL_CLEAR)
+})
+
 deepTest('the slow boots after three stops by the owner are no failures', async () => {
   const { site, wait, posts, stopAndStart, finishBoot } = await openAfterOwnStop()
   for (let boot = 0; boot < 3; boot += 1) {
