@@ -58,7 +58,9 @@ const storageInactive: CheckAlert = {
 function describeSharedAbsence(storage: string, { evidence }: ClusterContext): string {
   const sentence = `Shared storage ${storage} is inactive on every responding node.`
   const isInBackup = classifyAbsence(evidence.storageAbsences?.[storage]) === 'in-backup'
-  return isInBackup ? `${sentence} It went away during a backup, which may now hang and freeze its guest.` : sentence
+  return isInBackup
+    ? `${sentence} It went away during a backup, which can fail or freeze its guest for that reason.`
+    : sentence
 }
 
 /** Reports whether a guest has a disk, an ISO image or a folder on a storage. Returns undefined if that is not known. */
