@@ -41,6 +41,29 @@ test('a screen with commands says once how to enter the container, and one witho
   await expect.poll(() => hints.count()).toBe(0)
 })
 
+test('on a phone of any width, a command wraps only between its words', async () => {
+  const page = await visit('', SCREENS.phone)
+  await showsLater(card(page, 'Recovery'), /--start-failed-services.*pct enter/)
+  const listBrokenWords = (commands: Element[]) =>
+    commands.flatMap((command) => {
+      const walker = document.createTreeWalker(command, NodeFilter.SHOW_TEXT)
+      const broken: string[] = []
+      while (walker.nextNode()) {
+        for (const { 0: word, index } of walker.currentNode.textContent!.matchAll(/\S+/g)) {
+          const range = new Range()
+          range.setStart(walker.currentNode, index)
+          range.setEnd(walker.currentNode, index + word.length)
+          if (range.getClientRects().length > 1) broken.push(word)
+        }
+      }
+      return broken
+    })
+  for (const width of [360, 390, 420, 450]) {
+    await page.setViewportSize({ width, height: 800 })
+    expect(await page.locator('code, pre').evaluateAll(listBrokenWords), `${width} px`).toEqual([])
+  }
+})
+
 test('the guests of a standalone node are listed with their disks, and without HA', async () => {
   const page = await visit('#/guests', SCREENS.desktop)
   await showsLater(card(page, 'Guests'), /CPU Memory Disk Last backup.*immich \(105\) running pve1( \d+ %){3}/i)

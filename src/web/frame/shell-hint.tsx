@@ -23,7 +23,9 @@ function findCommand(root: HTMLElement, hint: HTMLElement): HTMLElement | undefi
   const texts = document.createTreeWalker(root, NodeFilter.SHOW_TEXT)
   while (texts.nextNode()) {
     const { nodeValue, parentElement } = texts.currentNode
-    if (COMMAND_PATTERN.test(nodeValue ?? '') && !hint.contains(parentElement) && parentElement?.checkVisibility())
+    // A command that is set off has an element for each word.
+    const text = parentElement?.closest('code, pre')?.textContent ?? nodeValue ?? ''
+    if (COMMAND_PATTERN.test(text) && !hint.contains(parentElement) && parentElement?.checkVisibility())
       return parentElement
   }
   return undefined

@@ -6,7 +6,7 @@ import { pauseAction } from '../actions/catalog.ts'
 import { formatApproximateAge } from '../data/live.ts'
 import { isKiosk } from '../data/route.ts'
 import { Card, DefinitionList } from '../parts/card.tsx'
-import { InlineText, joinWithDots } from '../parts/text.tsx'
+import { CommandBlock, InlineText, joinWithDots } from '../parts/text.tsx'
 import { Badge, type Tone } from '../parts/tone.tsx'
 import { VirtualList } from '../parts/virtual-list.tsx'
 
@@ -90,13 +90,13 @@ function ProtectionList({ protection }: Pick<Overview, 'protection'>) {
             <p class="dim">
               <InlineText text={sentence} />
             </p>
-            {command && commands.indexOf(command) === index && <pre>{command}</pre>}
+            {command && commands.indexOf(command) === index && <CommandBlock command={command} />}
             {omission && (
               <p class="dim">
                 <InlineText text={omission.sentence} />
               </p>
             )}
-            {omission?.command && !commands.includes(omission.command) && <pre>{omission.command}</pre>}
+            {omission?.command && !commands.includes(omission.command) && <CommandBlock command={omission.command} />}
           </div>
         </li>
       ))}

@@ -2,7 +2,7 @@ import type { Overview } from '../../api/page.ts'
 import { MAX_SHOWN_RISKS } from '../../api/text/risks.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { Card } from '../parts/card.tsx'
-import { InlineText } from '../parts/text.tsx'
+import { CommandBlock, InlineText } from '../parts/text.tsx'
 
 /** Shows the gravest risks with their remedies, and counts the rest. */
 export function RisksCard({ risks }: Pick<Overview, 'risks'>) {
@@ -30,7 +30,7 @@ function RiskList({ risks }: Pick<Overview, 'risks'>) {
           <p>
             <InlineText text={sentence} />
           </p>
-          {command && <pre>{command}</pre>}
+          {command && <CommandBlock command={command} />}
           <div class="row">
             {actions.map((action, index) => (
               <ActionButton key={index} isNamed action={action} />

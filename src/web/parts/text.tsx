@@ -1,9 +1,46 @@
 import type { StatusMessage } from '../../api/page.ts'
 import { WithStatusIcon } from './tone.tsx'
 
+/** Lets a command wrap only between its words. A browser would also break it after a hyphen, inside a flag. */
+function CommandWords({ command }: { command: string }) {
+  return (
+    <>
+      {command.split(/(\S+)/).map((part, index) =>
+        index % 2 === 0 ? (
+          part
+        ) : (
+          <span key={index} class="command-word">
+            {part}
+          </span>
+        ),
+      )}
+    </>
+  )
+}
+
+export function CommandBlock({ command }: { command: string }) {
+  return (
+    <pre>
+      <CommandWords command={command} />
+    </pre>
+  )
+}
+
 /** Renders text, and formats the parts in backticks as code. The text is never interpreted as HTML. */
 export function InlineText({ text }: { text: string }) {
-  return <>{text.split(/`([^`]+)`/).map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>))}</>
+  return (
+    <>
+      {text.split(/`([^`]+)`/).map((part, index) =>
+        index % 2 === 0 ? (
+          part
+        ) : (
+          <code key={index}>
+            <CommandWords command={part} />
+          </code>
+        ),
+      )}
+    </>
+  )
 }
 
 export function StatusList({ messages }: { messages: readonly StatusMessage[] }) {

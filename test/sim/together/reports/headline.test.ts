@@ -44,6 +44,15 @@ deepTest('the headline says that Proxmox cannot be read, even if the alerts abou
   expect((await look()).headline.sentence).toMatch(/cannot see Proxmox|rejects the API token/)
 })
 
+test('the overview sets off the command in the text of a problem', async () => {
+  const { site, wait, look } = await openPage()
+  site.api.setFaults('pve1', { responseMode: 'silent' })
+  await wait(10)
+  const texts = (await look()).problems.map(({ action, detail }) => `${action} ${detail}`)
+  expect(texts.join(' ')).toMatch(/[Rr]un `[^`]+`/)
+  expect(texts.join(' ')).not.toMatch(/[Rr]un (proxmox-watchdog|systemctl)/)
+})
+
 deepTest.for([
   ['application-die', 'port 8096 in minecraft (103) is down'],
   ['guest-stop', 'minecraft (103) is down'],
