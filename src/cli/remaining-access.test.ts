@@ -50,6 +50,30 @@ test('uninstall-check keeps a role that another user has', async () => {
   expect((await listCommands()).slice(1)).toEqual(["pveum user delete 'mine@pve'", ...DELETE_ROLES.slice(0, -1)])
 })
 
+test('uninstall-check keeps a role that only a token of another user has', async () => {
+  const { site, listCommands } = await connect()
+  site.access.users.get('admin@pve').tokens.set('own', { secret: 'theirs', privsep: true })
+  site.access.acl.push({ path: '/', type: 'token', ugid: 'admin@pve!own', roleid: 'ProxmoxWatchdogView', propagate: 1 })
+  expect((await listCommands()).slice(2)).toEqual(DELETE_ROLES.slice(0, -1))
+})
+
+test('uninstall-check deletes a user that logs in with a password only if it has no token', async () => {
+  const { site, check } = await connect({ tokenId: 'mine@pve!home' })
+  const user = { ...site.access.users.get('mine@pve'), password: 'its password' }
+  site.access.users.set('mine@pve', user)
+  const file = join(site.folder, 'password')
+  writeFileSync(file, user.password, { mode: 0o600 })
+  const draft = new ConfigurationDraft(site.text())
+  draft.remove(['proxmox', 0, 'token'])
+  draft.set(['proxmox', 0, 'login'], { username: 'mine@pve', password: { file } })
+  writeFileSync(site.file, draft.text())
+  const out = await check()
+  expect(out).toMatch(/Keep the user.*mine@pve!home/)
+  expect(out).not.toContain('user delete')
+  user.tokens.clear()
+  expect(await check()).toContain("pveum user delete 'mine@pve'")
+})
+
 test('uninstall-check takes only the watchdog’s roles from a person’s user', async () => {
   const { site, check } = await connect({ tokenId: 'anna@pve!watchdog' })
   site.access.users.set('anna@pve', { ...site.access.users.get('anna@pve'), comment: 'Anna' })

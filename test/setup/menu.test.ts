@@ -97,6 +97,14 @@ test('another service, or another topic on the same server, replaces the channel
   expect(ntfy.messages.some(({ topic }) => topic === 'other-topic')).toBe(true)
 })
 
+test('an owner who enters the present channel again keeps it', async () => {
+  const { site, ntfyUrl, change } = await openAfterFirstEvening()
+  const before = site.text()
+  const { exit, output } = await change('Where alerts go', ['Discord webhook', `${ntfyUrl}/${TOPIC}`], SOUNDED)
+  expect([exit, output]).toEqual(['ok', expect.stringContaining('The configuration is unchanged.')])
+  expect(site.text()).toBe(before)
+})
+
 test.for([
   ['acknowledge', [], 3],
   ['repair', [['How do you want to subscribe', 'done']], 4],

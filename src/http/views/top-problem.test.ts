@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import type { ProblemRow } from '../../api/page.ts'
 import type { Status } from '../../api/status.ts'
-import { findTopProblem } from './top-problem.ts'
+import type { ClusterModel } from '../../core/cluster/model-types.ts'
+import { findTopProblem, isUnreadable } from './top-problem.ts'
 
 const FULL_DISK = { id: 'full-disk', kind: 'alert', cluster: 'home', tone: 'warning' }
 const FAILING_DISK = { id: 'failing-disk', kind: 'alert', cluster: 'home', tone: 'critical' }
@@ -25,4 +26,11 @@ test('a node that is off on purpose comes before an old warning about itself', (
 test('a rejected token comes before a warning about another cluster, but not before a critical problem', () => {
   expect(findTopId([FULL_DISK, REJECTED, SPARE_OFF], ['spare'])).toBe('rejected')
   expect(findTopId([FAILING_DISK, REJECTED], ['spare'])).toBe('failing-disk')
+})
+
+test.for([
+  ['stale', true],
+  ['no-quorum', false],
+])('whether an untrusted cluster whose node is %s counts as unreadable: %s', ([viewQuality, expected]) => {
+  expect(isUnreadable({ trusted: false, nodes: [{ viewQuality }] } as ClusterModel)).toBe(expected)
 })
