@@ -69,6 +69,9 @@ function findReturn(
 ): GuestStanding {
   if (isApplicationAlert(alertname) || isAlert(alertname, 'ProxmoxGuestHung', 'PveGuestOffAfterReboot')) return {}
   if (isAlert(alertname, 'PveGuestOomKilled')) return followKill(site, assessed, context, startsMs)
+  // A freeze in the boot after an intended stop has its own alert, and does not turn that stop into a failure.
+  if (isAlert(alertname, 'PveGuestDown') && assessed.condition === 'frozen' && assessed.wait?.isRoutine)
+    return { guestState: 'intended', isBooting: true }
   return toStanding(site, assessed, context)
 }
 

@@ -13,6 +13,7 @@ const ALWAYS_PLAYED = [
   'bare-vm: console-forgotten @0.5 hangs',
   'vm: crash-thrice',
   'vm: hangs',
+  'vm: stop-7 @7.5 io-error',
 ]
 
 const stories = listPairs()
