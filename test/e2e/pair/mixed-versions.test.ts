@@ -90,7 +90,8 @@ test.skipIf(reason)(
       expect(ha.armed).toBe('disarmed')
       const { at } = await successor.reports('node-watchdog-armed')
       expect(ha.armed).toBe('armed')
-      expect(at.monoMs - beganMs).toBeGreaterThanOrEqual(DISARM_MS)
+      // A write may be in flight for a third of the lease, and the instances' shared clocks may differ by as much.
+      expect(at.monoMs - beganMs).toBeGreaterThanOrEqual(DISARM_MS - pair.leaseMs / 3)
     }
 
     const hangVm = () => lab.applyAction({ kind: 'guest-hang', guest: 'qemu/102' })
