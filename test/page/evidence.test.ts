@@ -74,3 +74,17 @@ test('a problem that has ended is a line on the overview and under Alerts, which
   await card(page, 'Recent problems').getByText('The scrub failed').click()
   await shows(card(page, 'What happened'), 'Resolved: The scrub failed')
 })
+
+test('the screen of an alert sets off a command, and does not show its backticks', async () => {
+  const title = 'The token is rejected'
+  await site().fire({ title, description: 'Run `proxmox-watchdog proxmox check` first.', severity: 'warning' })
+  const findAlert = () =>
+    site()
+      .daemon.alerting?.list({ status: 'firing', limit: 100 })
+      .find(({ labels }) => labels.alertname === title)
+  await expect.poll(findAlert).toBeDefined()
+  const page = await visit(`#/alerts/${findAlert()?.id}`)
+  await page.locator('summary', { hasText: title }).click()
+  const description = page.locator('details p.prose', { hasText: 'proxmox check' })
+  expect(await description.textContent()).toBe('Run proxmox-watchdog proxmox check first.')
+})

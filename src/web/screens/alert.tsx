@@ -13,7 +13,7 @@ import { linkTo } from '../data/route.ts'
 import { DefinitionList } from '../parts/card.tsx'
 import { FetchedContent, useFetch } from '../parts/fetch.tsx'
 import { toEndAction } from '../parts/silences.tsx'
-import { joinWithDots } from '../parts/text.tsx'
+import { InlineText, joinWithDots } from '../parts/text.tsx'
 import { DatedTimeline } from '../parts/timeline.tsx'
 import { Badge, type Tone } from '../parts/tone.tsx'
 import { AlertButtons } from './firing.tsx'
@@ -76,7 +76,7 @@ function Summary({ report, overview }: { report: AlertReport; overview: Overview
       </p>
       {describeAlertDetails(report).map((text) => (
         <p key={text} class="prose">
-          {rewordForPage(text)}
+          <InlineText text={rewordForPage(text)} />
         </p>
       ))}
       <div class="row">
