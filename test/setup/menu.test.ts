@@ -191,6 +191,13 @@ test('a repair whose privilege the token lacks gets it from an administrator', a
   expect((await site.check()).ok).toBe(true)
 })
 
+test('a change with a token that has been deleted does not blame the cluster alone', async () => {
+  const { site, change } = await openScripted()
+  site.access.users.get('watchdog@pve').tokens.clear()
+  const { output } = await change('What is repaired', ['What should the watchdog repair', ['guests.recover']], SAVE)
+  expect(output).toMatch(/is not responding or rejects watchdog@pve!watchdog.*proxmox check/)
+})
+
 test.for([
   ['Where alerts go', 'Discord webhook'],
   ['A heartbeat monitor', 'Heartbeat ping URL'],

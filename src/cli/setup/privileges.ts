@@ -127,10 +127,10 @@ async function reconcileClusterPrivileges(
   const id = settings.auth.kind === 'token' ? settings.auth.id : settings.auth.username
   const node = await findReachableNode(session, cluster)
   if (node === undefined) {
-    const remedy = `Run \`${session.command('setup proxmox')}\` when the cluster is back online.`
+    const remedy = `Run \`${session.command('proxmox check')}\` to see why, and then \`${session.command('setup proxmox')}\`.`
     dialogue.print(
       'warning',
-      `Cluster ${settings.cluster} is not responding, so the privileges of ${id} were not checked. ${remedy}`,
+      `Cluster ${settings.cluster} is not responding or rejects ${id}, so its privileges were not checked. ${remedy}`,
     )
     return undefined
   }
