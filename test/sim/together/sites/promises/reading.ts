@@ -13,7 +13,7 @@ type Named = Pick<GuestHistory, 'name' | 'vmid'>
 const OTHER_TOPICS = /backup of .* (?:failed|succeeded)|backed up|newer message/i
 const STATE_WORDS = /\b(?:down|hung|frozen|stopped|killed|removed|again|back|no sign of life|no longer)\b/
 const APPLICATION_WORDS =
-  /\bapplications?\b|\bport \d|will be restarted|\brestart of\b|\bname server\b|\bnot answering\b/i
+  /\bapplications?\b|\bport \d|will be restarted|\brestart of\b|\bname server\b|\bnot (?:answering|responding)\b/i
 const KEEPS_FAILING =
   /keeps (?:failing|crashing)|\b(?:third|\d+(?:rd|th)) (?:time|failure)|\b\d+ times\b|restart loop|flapping/i
 
