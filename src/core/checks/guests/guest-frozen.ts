@@ -94,10 +94,12 @@ const guestFrozen: CheckAlert = {
     const assessment = assessGuest(guest, context)
     return isWaived(assessment) || assessment.condition === 'frozen' || hasStayedStopped(assessment, context.now)
   },
-  describeResolution: guestResolutionMessage((name, guest) => {
+  describeResolution: guestResolutionMessage((name, guest, context) => {
     if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
-    if (guest.frozen !== undefined) return `${name} is now paused on purpose.`
-    return guest.running === true ? `${name} is running again.` : `${name} is no longer frozen and is now stopped.`
+    // Proxmox lists a stopped VM as running and paused while it is backed up.
+    if (guest.running !== true || assessGuest(guest, context).condition === 'stopped')
+      return `${name} is no longer frozen and is now stopped.`
+    return guest.frozen === undefined ? `${name} is running again.` : `${name} is now paused on purpose.`
   }),
 }
 

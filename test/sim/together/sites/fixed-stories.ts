@@ -1159,4 +1159,13 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [3.909, 'guest hangs', 'webshop', 25],
     ],
   },
+  'a frozen VM that has stopped is not called paused on purpose while it is backed up': {
+    broke: 'called well',
+    site: { nodes: '1', watchdog: 'guest', outlets: 'none', subject: 'vm' },
+    episodes: [
+      [0.56, 'guest freezes', 'photos'],
+      [1.41, 'guest dies', 'photos'],
+      [2, 'guest backup', 'photos', 15],
+    ],
+  },
 }
