@@ -175,9 +175,14 @@ deepTest('the dialog warns of each harm, and neither those nor dry-run mode refu
   )
   act('guest-pending', { devices: { usb0: 'host=1-2' } })
   expect((await preview()).against).toEqual(
-    [/pending changes/, /503 from port 8096/, /the name server/, /provides-proxy/, /answers: .*port 81/, /Dry-run/].map(
-      (pattern) => expect.stringMatching(pattern),
-    ),
+    [
+      /pending changes/,
+      /503 from port 8096/,
+      /the name server/,
+      /provides-proxy/,
+      /responds: .*port 81/,
+      /Dry-run/,
+    ].map((pattern) => expect.stringMatching(pattern)),
   )
   expect([(await order()).code, requests()]).toEqual(['restarting', ['reboot']])
 })

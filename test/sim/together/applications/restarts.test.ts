@@ -178,7 +178,7 @@ test.each([
   ['responded with 503', ({ act }) => act('application-die', { how: 503 })],
   ['pending changes', ({ act }) => act('guest-pending', { devices: { usb0: 'host=1-2' } })],
   ['has failed too', ({ act }) => act('application-die', { guest: 'postgres' })],
-  ['not been seen to answer', ({ act }) => act('guest-reboot')],
+  ['not been seen to respond', ({ act }) => act('guest-reboot')],
   ['no-recover', ({ act }) => act('guest-tags', { tags: ['no-recover'] })],
   ['others need it', ({ act }) => act('guest-tags', { tags: ['provides-storage.media'] })],
   ['could not be confirmed', ({ act }) => act('guest-addresses', { addresses: [] })],

@@ -55,7 +55,7 @@ test.each([
 })
 
 test.each(sample(['refuse', 'timeout', 'drop', 502]))(
-  'a failure (%s) rings after six minutes, and ends with the answers',
+  'a failure (%s) rings after six minutes, and ends when it responds',
   async (how) => {
     const { wait, act, posts, levels, requests } = await open(WATCH, {
       guest: { applications: [{ port: 8096, status: 404 }] },
@@ -69,7 +69,7 @@ test.each(sample(['refuse', 'timeout', 'drop', 502]))(
     act('application-revive')
     await wait(4)
     expect(levels()).toEqual(['CRITICAL', 'RESOLVED'])
-    expect(posts()[1]).toMatch(/answers again.*lasted about 1[67] min/s)
+    expect(posts()[1]).toMatch(/is responding again.*lasted about 1[67] min/s)
     expect(requests()).toEqual([])
   },
 )
