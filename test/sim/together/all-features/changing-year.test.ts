@@ -2,6 +2,9 @@ import { expect, onTestFinished, test } from 'vitest'
 import { DAY_MS } from '../../../../src/core/time.ts'
 import { FOUNDERS, Year } from '../year.ts'
 
+/** A guest counts as removed once it has been missing for two minutes, and the ignore rules follow a little later. */
+const REMOVAL_MINUTES = 5
+
 /** Each change ends with the steps that the watchdog advises. It returns the alert that it must leave, if any. */
 const CHANGES: Readonly<Record<string, (year: Year) => Promise<unknown>>> = {
   async 'a node is added'(year) {
@@ -13,6 +16,7 @@ const CHANGES: Readonly<Record<string, (year: Year) => Promise<unknown>>> = {
     year.setGuest('scratch')
     await year.ignore('PveGuestDiskFull')
     year.setGuest(undefined)
+    await year.wait(REMOVAL_MINUTES)
     await year.skip(3)
     year.setGuest('scratch', 'pve2')
     await year.wait(3)
@@ -25,7 +29,7 @@ const CHANGES: Readonly<Record<string, (year: Year) => Promise<unknown>>> = {
   async 'a guest is deleted for good'(year) {
     await year.ignore('PveGuestDiskFull')
     year.setGuest(undefined)
-    await year.wait(2)
+    await year.wait(REMOVAL_MINUTES)
     await year.skip(31)
     expect(year.ruleCount).toBe(0)
   },
