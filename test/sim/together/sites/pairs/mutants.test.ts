@@ -34,7 +34,7 @@ test.each([
     edits: [
       ...edit(APPLICATIONS, 'filter((failure) => select(', 'filter((failure) => !reported.excuse && select('),
       ...edit(APPLICATIONS, 'reported !== undefined && !isInDoubt', 'reported !== undefined'),
-      ...edit(APPLICATIONS, 'if (!application.isAnswering) return', 'if (!guest.running) return'),
+      ...edit(APPLICATIONS, 'if (!application.isAnswering)', 'if (!guest.running)'),
     ],
     name: 'vm: app-dies @22.2 backup',
     kind: 'called well',
