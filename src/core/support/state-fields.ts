@@ -43,7 +43,7 @@ const ALERT_FACTS = {
   ...keys('hosts'),
   ...text('guestTitle', 'sharedSentence'),
   ...keep('forMs', 'orderFailedMs'),
-  ...text('firstStep', 'details'),
+  ...text('firstStep', 'details', 'whyNoRestart'),
   serial: 'serial',
   smartdMessages: 'omit',
   occurrenceId: 'omit',

@@ -174,10 +174,11 @@ function listFindings(
       const subject = toSubject(reported, application)
       const quiet = failure.excuses.find(({ code }) => code === 'console')
       const relapsedMs = findLastingRelapseMs(subject, application, context)
+      const restartRemark = quiet === undefined ? explainNoRestart(reported, application) : ''
       const remarks = [
         relapsedMs > 0 ? ' This time it has stayed down for more than an hour.' : '',
         describeFullDisk(reported, context),
-        quiet === undefined ? explainNoRestart(reported, application) : ` ${quiet.sentence}`,
+        quiet === undefined ? restartRemark : ` ${quiet.sentence}`,
         describeLock(reported, context),
       ]
       const together = selected
@@ -195,6 +196,7 @@ function listFindings(
           relapsedMs,
           applicationNames: [nameApplication(application)],
           details,
+          whyNoRestart: reported.restart === undefined && restartRemark !== '' ? restartRemark : undefined,
           firstStep: rings ? adviseWithoutRestart(reported, quiet !== undefined) : undefined,
         },
         suppressedBy: explainDelay(failure),
