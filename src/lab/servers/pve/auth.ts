@@ -99,7 +99,8 @@ export class PveAuthenticator {
     const afterMs = this.#delays.loginFailureDelayMs
     if (id === undefined || secret === undefined) throw new PveHttpError(401, 'no token provided!', { afterMs })
     const tokens = this.#options.tokens ?? LAB_TOKENS
-    const token = Object.hasOwn(tokens, id) ? tokens[id] : this.#directory.token(id)
+    // The built-in tokens are not listed, so `setup --replace-token` can create one with the same name.
+    const token = this.#directory.token(id) ?? (Object.hasOwn(tokens, id) ? tokens[id] : undefined)
     if (token === undefined) throw new PveHttpError(401, 'invalid token value!', { afterMs })
     if (!constantTimeEqual(secret, token.secret)) throw new PveHttpError(401, 'invalid token value!', { afterMs })
     const [user = '', tokenId] = id.split('!')

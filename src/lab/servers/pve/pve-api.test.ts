@@ -3,6 +3,7 @@ import { requestNodeApi } from '../../../../test/support/emulators/pve/test-clie
 import { EPHEMERAL_PORTS, reserveSubnet } from '../../../../test/support/lab/network.ts'
 import { type ClusterSpec, homeLabWithCluster } from '../../world/index.ts'
 import { LAB_API_USER, type Lab, type LabOptions, type PveOptions, startLab } from '../index.ts'
+import { LAB_ROOT } from './access-control.ts'
 
 const NETWORK = await reserveSubnet()
 const NO_DELAYS = { loginFailureDelayMs: 0, unreachableNodeDelayMs: 0, proxyTimeoutMs: 0, lockMs: 0 }
@@ -47,6 +48,19 @@ describe('authentication and permissions', () => {
       expect((await requestNodeApi(lab, 'pve1', '/version', { headers: { Authorization } })).status).toBe(401)
     }
     expect((await requestNodeApi(lab, 'nas', '/version')).status).toBe(401)
+  })
+
+  test('a token that is created under the name of the built-in one replaces it', async () => {
+    const lab = await start()
+    const post = async (path: string, form: Record<string, string>, headers = {}) =>
+      (await requestNodeApi(lab, 'pve1', path, { method: 'POST', form, headers })).data as Record<string, string>
+    const login = await post('/access/ticket', { username: LAB_ROOT.name, password: LAB_ROOT.password })
+    const asRoot = { Cookie: `PVEAuthCookie=${login.ticket}`, CSRFPreventionToken: login.CSRFPreventionToken }
+    await post('/access/users', { userid: 'watchdog@pve' }, asRoot)
+    const { value } = await post('/access/users/watchdog@pve/token/lab', {}, asRoot)
+    const headers = { Authorization: `PVEAPIToken=watchdog@pve!lab=${value}` }
+    expect((await requestNodeApi(lab, 'pve1', '/version', { headers })).status).toBe(200)
+    expect((await requestNodeApi(lab, 'pve1', '/version')).status).toBe(401)
   })
 
   test('a ticket is enough for reads, needs its CSRF token for writes, and expires after two hours', async () => {
