@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { DAY_MS } from '../../../src/core/time.ts'
-import { LAB_API_TOKEN } from '../../../src/lab/servers/pve/options.ts'
+import { ALL_PRIVILEGES, LAB_API_TOKEN } from '../../../src/lab/servers/pve/options.ts'
 import { openSite } from '../together/open-faults/known-failure.ts'
 import { Audience } from './audience.ts'
 
@@ -13,6 +13,11 @@ test('a token of 90 days is reported 14 days and two days before it expires, als
     ({ api, epochMs }) => {
       token.expire = Math.floor((epochMs + 90 * DAY_MS) / 1000)
       api.accessControl.users.set(user, { tokens: new Map([[name, token]]) })
+      // A listed token has only the privileges that the ACL gives to both it and its user.
+      api.accessControl.roles.set('Watchdog', ALL_PRIVILEGES)
+      const grant = { path: '/', roleid: 'Watchdog', propagate: 1 }
+      api.accessControl.acl.push({ ...grant, type: 'user', ugid: user })
+      api.accessControl.acl.push({ ...grant, type: 'token', ugid: LAB_API_TOKEN.id })
     },
     audience,
   )
