@@ -94,8 +94,6 @@ export type ProblemAlert = {
   readonly applicationNames?: readonly string[]
   /** The technical end of the description, which a long message leaves out. */
   readonly details?: string
-  /** The part of the description that says why the application's guest was not restarted when it was written. */
-  readonly whyNoRestart?: string
   /** Set if the owner has allowed a restart of the application's guest, and the watchdog sees a reason against it. */
   readonly isRestartWithheld?: true
   /** Set while the alert announces an action that the owner can still cancel. */

@@ -3,6 +3,7 @@ import type { BuiltInAlertName, CheckAlertName, OwnAlertName } from '../../alert
 import { DELIVERY_ALERTS, GUEST_ALERTS, INSTANCE_ALERTS, PREDICTION_ALERTS } from '../../alert-catalog/table.ts'
 import { CHECK_ALERTS, checkAlertSummary, type DeclaredAlert } from '../../checks/catalog.ts'
 import { withoutFirstStep } from '../../state/released-text.ts'
+import type { State } from '../../state/types.ts'
 import { type Condition, createExplicitCondition, getRaisedAlertDescription } from './condition.ts'
 import type { OwnAlert } from './declaration.ts'
 import { DEVICE_ALERTS } from './device-conditions.ts'
@@ -102,7 +103,8 @@ for (const [name, { firstStep }] of CHECK_ALERTS) {
       (subject, { guestTitle }) => checkAlertSummary(name, subject, guestTitle),
       'The problem is resolved.',
     ),
-    describe: (_context, _subject, record) => describeWithFirstStep(record, firstStep),
+    describe: ({ state }, _subject, record) =>
+      withoutOutdatedHold(describeWithFirstStep(record, firstStep), record, state),
   })
 }
 
@@ -111,6 +113,14 @@ function describeWithFirstStep(record: AlertRecord, usualStep: string): string {
   const sentence = ensureFullStop(withoutFirstStep(getRaisedAlertDescription(record), usualStep))
   if (details === undefined || !sentence.endsWith(details)) return `${sentence} ${firstStep}`
   return `${sentence.slice(0, -details.length)}${firstStep} ${details}`
+}
+
+/** The alert about an application is suppressed once its guest's restart is announced, and so keeps its earlier sentence. */
+function withoutOutdatedHold(description: string, { fired, raised }: AlertRecord, state: State): string {
+  const { whyNoRestart } = raised?.facts ?? {}
+  if (whyNoRestart === undefined || fired === undefined) return description
+  const { restart } = state.guestApplications[`${fired.labels.cluster}/${fired.labels.guest}`] ?? {}
+  return restart === undefined ? description : description.replace(whyNoRestart, '')
 }
 
 /** Appends a period unless the text already ends with `.`, `!` or `?`. Error messages from Proxmox may lack one. */

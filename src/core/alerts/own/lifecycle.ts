@@ -79,6 +79,7 @@ export function raiseAlert(
       ...change,
       firstStep: facts?.firstStep,
       details: facts?.details,
+      whyNoRestart: facts?.whyNoRestart,
       hang: facts?.hang,
       sharedSentence: facts?.sharedSentence,
     }

@@ -90,7 +90,6 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
     stake: source === 'own' ? findStake(labels, site, record) : undefined,
     applicationNames: facts.applicationNames,
     details: facts.details,
-    whyNoRestart: facts.whyNoRestart && reword(facts.whyNoRestart),
     isLastingRelapse: Boolean(facts.relapsedMs && !facts.orderFailedMs),
     ...(facts.extent !== undefined && { hasExtent: true }),
     ...(source === 'own' && site !== undefined && describeServerAbsence(site, labels)),

@@ -25,10 +25,7 @@ export function rewordRestart(alert: ProblemAlert, site: ProblemContext | undefi
   if (name !== 'PveApplicationRestart') {
     if (status !== 'firing') return alert
     if (stage === 'sent' && isOrdered) return { ...alert, description: RESTARTING }
-    if (isRestartWithheld(site, labels)) return { ...alert, isRestartWithheld: true }
-    // The alert is suppressed during a restart, and so keeps the description that it had before.
-    if (stage === undefined || alert.whyNoRestart === undefined) return alert
-    return { ...alert, description: alert.description.replace(alert.whyNoRestart, '') }
+    return isRestartWithheld(site, labels) ? { ...alert, isRestartWithheld: true } : alert
   }
   const summary = `An application in ${guestTitle} is down`
   if (status !== 'firing') return { ...alert, summary }

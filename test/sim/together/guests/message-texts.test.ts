@@ -115,20 +115,6 @@ for (const [situation, guests] of [
     expect(await readRing()).toMatch(/is not being restarted.*common cause/)
   })
 
-test('a problem no longer says why a guest is not restarted once it is being restarted', async () => {
-  const night = await openWithPhone([RESTARTED, OTHER_CHECKED])
-  const { act, wait, phone, daemon, readRing } = night
-  act('application-die', { survivesRestart: true })
-  act('application-die', { guest: 'postgres' })
-  expect(await readRing()).toContain('Another guest has failed too')
-  act('application-revive', { guest: 'postgres' })
-  await wait(10)
-  const { incident } = phone.posts[0].alerts[0]
-  const { lines } = await ask(night, () => loadProblemReport(daemon(), incident))
-  expect(night.requests()).toEqual(['reboot'])
-  expect(lines[0]).toContain('in minecraft (103) is down. Open the guest’s console')
-})
-
 deepTest('the screen of a muted application does not say that it can wait, but that it is muted', async () => {
   const night = await openWithPhone([RESTARTED])
   const { act, wait, phone, daemon } = night

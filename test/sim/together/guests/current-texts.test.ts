@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest'
+import { loadProblemReport } from '../../../../src/http/page/problem-report.ts'
+import { ask, CHECKED, OTHER_CHECKED, open } from '../applications/night.ts'
+
+// The API and Alertmanager get an alert's own description, and the page that of its problem. Both must stay true.
+
+async function openWithTexts(guests) {
+  const night = await open({ guests })
+  await night.wait(5)
+  const findAlert = (name: string) =>
+    night
+      .daemon()
+      .alerting.list({ limit: 99 })
+      .find(({ labels }) => labels.alertname === name && labels.guest === 'qemu/103')
+  async function readTexts(name = 'PveApplicationDown'): Promise<string[]> {
+    const { id, annotations } = findAlert(name)
+    const { lines } = await ask(night, () => loadProblemReport(night.daemon(), id))
+    return [annotations.description, lines.join(' ')]
+  }
+  const waitForAnnouncement = () => night.wait(15, () => findAlert('PveApplicationRestart') !== undefined)
+  return { ...night, readTexts, waitForAnnouncement }
+}
+
+const RESTARTED = { ...CHECKED, restart: true }
+const both = (pattern: RegExp) => [expect.stringMatching(pattern), expect.stringMatching(pattern)]
+const WITHOUT_DENIAL = both(/^(?!.*is not being restarted).*in minecraft \(103\) is down/s)
+
+test('an alert stops saying why its guest is not restarted as soon as the restart is announced', async () => {
+  const { act, wait, posts, requests, readTexts, waitForAnnouncement } = await openWithTexts([RESTARTED, OTHER_CHECKED])
+  act('application-die', { survivesRestart: true })
+  act('application-die', { guest: 'postgres' })
+  await wait(20, () => posts().length > 0)
+  expect(await readTexts()).toEqual(both(/is not being restarted. Another guest has failed too/))
+  act('application-revive', { guest: 'postgres' })
+  await waitForAnnouncement()
+  expect(await readTexts()).toEqual(WITHOUT_DENIAL)
+  await wait(7)
+  expect(requests()).toEqual(['reboot'])
+  expect(await readTexts()).toEqual(WITHOUT_DENIAL)
+  await wait(15)
+  expect(await readTexts()).toEqual(both(/^(?!.*is not being restarted).*A restart/s))
+})
+
+test('the same holds if the reason has changed since the alert fired', async () => {
+  const { act, wait, posts, readTexts, waitForAnnouncement } = await openWithTexts([RESTARTED, OTHER_CHECKED])
+  act('application-die')
+  act('application-die', { guest: 'postgres' })
+  await wait(20, () => posts().length > 0)
+  act('guest-lock', { lock: 'snapshot' })
+  act('application-revive', { guest: 'postgres' })
+  await wait(10)
+  expect(await readTexts()).toEqual(both(/is not being restarted. It is locked/))
+  act('guest-unlock')
+  await waitForAnnouncement()
+  expect(await readTexts()).toEqual(WITHOUT_DENIAL)
+})
+
+test('a suppressed finding does not replace the text, which would call the lock of a running backup a leftover', async () => {
+  const { act, wait, readTexts } = await openWithTexts([])
+  act('guest-lock', { lock: 'snapshot' })
+  await wait(40)
+  act('guest-unlock')
+  act('backup-start', { forMs: 600_000 })
+  await wait(3)
+  expect(await readTexts('PveGuestLockStuck')).toEqual(both(/is locked \(snapshot\)/))
+})
