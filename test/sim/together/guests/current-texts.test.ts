@@ -1,11 +1,14 @@
 import { expect, test } from 'vitest'
+import { ROUTES } from '../../../../src/api/routes.ts'
+import { createSocketApp } from '../../../../src/http/apps.ts'
+import { createMetrics } from '../../../../src/http/metrics/metrics.ts'
 import { loadProblemReport } from '../../../../src/http/page/problem-report.ts'
 import { ask, CHECKED, OTHER_CHECKED, open } from '../applications/night.ts'
 
 // The API and Alertmanager get an alert's own description, and the page that of its problem. Both must stay true.
 
-async function openWithTexts(guests) {
-  const night = await open({ guests })
+async function openWithTexts(guests, discover = false) {
+  const night = await open({ guests, discover })
   await night.wait(5)
   const findAlert = (name: string) =>
     night
@@ -18,7 +21,7 @@ async function openWithTexts(guests) {
     return [annotations.description, lines.join(' ')]
   }
   const waitForAnnouncement = () => night.wait(15, () => findAlert('PveApplicationRestart') !== undefined)
-  return { ...night, readTexts, waitForAnnouncement }
+  return { ...night, findAlert, readTexts, waitForAnnouncement }
 }
 
 const RESTARTED = { ...CHECKED, restart: true }
@@ -53,6 +56,48 @@ test('the same holds if the reason has changed since the alert fired', async () 
   act('guest-unlock')
   await waitForAnnouncement()
   expect(await readTexts()).toEqual(WITHOUT_DENIAL)
+})
+
+test('the old reason does not return if the owner cancels the restart', async () => {
+  const night = await openWithTexts([RESTARTED, OTHER_CHECKED])
+  const { act, wait, posts, daemon, findAlert, readTexts, waitForAnnouncement } = night
+  act('application-die')
+  act('application-die', { guest: 'postgres' })
+  await wait(20, () => posts().length > 0)
+  act('application-revive', { guest: 'postgres' })
+  await waitForAnnouncement()
+  daemon().alerting.acknowledge(findAlert('PveApplicationRestart').id, 'anna', '')
+  await wait(3)
+  expect(daemon().state().guestApplications['main/qemu/103'].restart.stage).toBe('cancelled')
+  expect(await readTexts()).toEqual(both(/^(?!.*Another guest has failed).*in minecraft \(103\) is down/s))
+})
+
+test('an alert stops saying why its guest is not restarted once the owner orders a restart', async () => {
+  const night = await openWithTexts([RESTARTED, OTHER_CHECKED])
+  const { act, wait, posts, daemon, requests, readTexts } = night
+  act('application-die', { survivesRestart: true })
+  act('application-die', { guest: 'postgres' })
+  await wait(20, () => posts().length > 0)
+  const metrics = createMetrics(daemon())
+  const app = createSocketApp({ daemon: daemon(), metrics, closeSignal: new AbortController().signal })
+  const body = JSON.stringify({ cluster: 'main', guest: 'qemu/103', by: 'anna' })
+  await ask(night, async () => app.request(ROUTES.restartGuest.path, { method: 'POST', body }))
+  metrics.close()
+  expect(requests()).toEqual(['reboot'])
+  expect(await readTexts()).toEqual([WITHOUT_DENIAL[0], expect.stringContaining('The guest is being restarted')])
+})
+
+test('the warning about an application that was only found drops the reason too', async () => {
+  const { act, wait, readTexts, waitForAnnouncement } = await openWithTexts([{ vmid: 103, restart: true }], true)
+  await wait(65)
+  act('application-die')
+  act('guest-lock', { lock: 'snapshot' })
+  await wait(12)
+  expect(await readTexts('PveApplicationMissing')).toEqual(both(/is not being restarted. It is locked/))
+  act('guest-unlock')
+  await waitForAnnouncement()
+  await wait(1)
+  expect(await readTexts('PveApplicationMissing')).toEqual(both(/^(?!.*is not being restarted).*stopped responding/s))
 })
 
 test('a suppressed finding does not replace the text, which would call the lock of a running backup a leftover', async () => {
