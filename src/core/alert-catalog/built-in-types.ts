@@ -150,7 +150,7 @@ export type AlertFacts = {
   readonly forMs?: number
   /** The technical end of a finding's sentence, which its alert gives after the first step. */
   readonly details?: string
-  /** The part of a finding's sentence that says why its guest is not restarted. A later restart outdates it. */
+  /** The part of a finding's sentence that says what keeps its guest from a restart. A later restart outdates it. */
   readonly whyNoRestart?: string
   /** Replaces the `firstStep` of a check's alert, for a finding whose remedy is known. */
   readonly firstStep?: string

@@ -116,11 +116,12 @@ function describeWithFirstStep(record: AlertRecord, usualStep: string): string {
 }
 
 /** The alert about an application is suppressed once its guest's restart is announced, and so keeps its earlier sentence. */
-function withoutOutdatedHold(description: string, { fired, raised }: AlertRecord, state: State): string {
+function withoutOutdatedHold(description: string, { since, fired, raised }: AlertRecord, state: State): string {
   const { whyNoRestart } = raised?.facts ?? {}
   if (whyNoRestart === undefined || fired === undefined) return description
   const { restart } = state.guestApplications[`${fired.labels.cluster}/${fired.labels.guest}`] ?? {}
-  return restart === undefined ? description : description.replace(whyNoRestart, '')
+  const isOutdated = restart !== undefined && restart.announcedMs >= since.wallMs
+  return isOutdated ? description.replace(whyNoRestart, '') : description
 }
 
 /** Appends a period unless the text already ends with `.`, `!` or `?`. Error messages from Proxmox may lack one. */

@@ -91,6 +91,11 @@ function explainNoRestart(reported: ReportedGuest, { isUncured }: ApplicationSta
     : ''
 }
 
+/** A failed restart stays on record while the applications that it has not cured are down. It says nothing about others. */
+function hasHadRestart({ restart }: ReportedGuest, { isUncured }: ApplicationStatus): boolean {
+  return restart !== undefined && (restart.stage !== 'failed' || isUncured === true)
+}
+
 /** A lock prevents every restart. The reason for a withheld one has named it already. */
 function describeLock({ guest, mayRestart, restartHold }: ReportedGuest, { model }: ClusterContext): string {
   return mayRestart && restartHold?.code === 'locked'
@@ -174,12 +179,12 @@ function listFindings(
       const subject = toSubject(reported, application)
       const quiet = failure.excuses.find(({ code }) => code === 'console')
       const relapsedMs = findLastingRelapseMs(subject, application, context)
-      const restartRemark = quiet === undefined ? explainNoRestart(reported, application) : ''
+      const restartRemark = quiet === undefined ? explainNoRestart(reported, application) : ` ${quiet.sentence}`
+      const obstacles = `${restartRemark}${describeLock(reported, context)}`
       const remarks = [
         relapsedMs > 0 ? ' This time it has stayed down for more than an hour.' : '',
         describeFullDisk(reported, context),
-        quiet === undefined ? restartRemark : ` ${quiet.sentence}`,
-        describeLock(reported, context),
+        obstacles,
       ]
       const together = selected
         .map((each) => each.application)
@@ -196,7 +201,7 @@ function listFindings(
           relapsedMs,
           applicationNames: [nameApplication(application)],
           details,
-          whyNoRestart: reported.restart === undefined && restartRemark !== '' ? restartRemark : undefined,
+          whyNoRestart: obstacles !== '' && !hasHadRestart(reported, application) ? obstacles : undefined,
           firstStep: rings ? adviseWithoutRestart(reported, quiet !== undefined) : undefined,
         },
         suppressedBy: explainDelay(failure),

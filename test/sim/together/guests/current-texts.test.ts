@@ -7,8 +7,8 @@ import { ask, CHECKED, OTHER_CHECKED, open } from '../applications/night.ts'
 
 // The API and Alertmanager get an alert's own description, and the page that of its problem. Both must stay true.
 
-async function openWithTexts(guests, discover = false) {
-  const night = await open({ guests, discover })
+async function openWithTexts(guests, { discover = false, guest = {} } = {}) {
+  const night = await open({ guests, discover }, { guest })
   await night.wait(5)
   const findAlert = (name: string) =>
     night
@@ -26,7 +26,7 @@ async function openWithTexts(guests, discover = false) {
 
 const RESTARTED = { ...CHECKED, restart: true }
 const both = (pattern: RegExp) => [expect.stringMatching(pattern), expect.stringMatching(pattern)]
-const WITHOUT_DENIAL = both(/^(?!.*is not being restarted).*in minecraft \(103\) is down/s)
+const WITHOUT_DENIAL = both(/^(?!.*(?:is not being restarted|qm unlock)).*in minecraft \(103\) is down/s)
 
 test('an alert stops saying why its guest is not restarted as soon as the restart is announced', async () => {
   const { act, wait, posts, requests, readTexts, waitForAnnouncement } = await openWithTexts([RESTARTED, OTHER_CHECKED])
@@ -56,6 +56,22 @@ test('the same holds if the reason has changed since the alert fired', async () 
   act('guest-unlock')
   await waitForAnnouncement()
   expect(await readTexts()).toEqual(WITHOUT_DENIAL)
+})
+
+test('the failed restart for another application neither hides the reason nor keeps it', async () => {
+  const checks = [8096, 81].map((port) => ({ port, essential: true }))
+  const guest = { applications: [{ port: 8096 }, { port: 81 }] }
+  const { act, wait, findAlert } = await openWithTexts([{ ...RESTARTED, checks }, OTHER_CHECKED], { guest })
+  const readLatest = () => findAlert('PveApplicationDown').annotations.description
+  act('application-die', { port: 8096, survivesRestart: true })
+  await wait(30)
+  act('application-die', { port: 81 })
+  act('application-die', { guest: 'postgres' })
+  await wait(10)
+  expect(readLatest()).toMatch(/\(port 81\).*is not being restarted/)
+  act('application-revive', { guest: 'postgres' })
+  await wait(5)
+  expect(readLatest()).toMatch(/^(?!.*is not being restarted).*\(port 81\)/)
 })
 
 test('the old reason does not return if the owner cancels the restart', async () => {
@@ -88,7 +104,9 @@ test('an alert stops saying why its guest is not restarted once the owner orders
 })
 
 test('the warning about an application that was only found drops the reason too', async () => {
-  const { act, wait, readTexts, waitForAnnouncement } = await openWithTexts([{ vmid: 103, restart: true }], true)
+  const { act, wait, readTexts, waitForAnnouncement } = await openWithTexts([{ vmid: 103, restart: true }], {
+    discover: true,
+  })
   await wait(65)
   act('application-die')
   act('guest-lock', { lock: 'snapshot' })
