@@ -149,6 +149,9 @@ function setUsedMemory(world: World, cluster: Cluster, guest: Guest, usedMiB: nu
   return actionSucceeded(`${guest.id} uses ${usedMiB} MiB`)
 }
 
+/** A restore takes time, so the task that starts the guest afterwards has a later date (`create_vm` in PVE/API2/Qemu.pm). */
+const RESTORE_MS = 5_000
+
 function restoreCopy(
   world: World,
   cluster: Cluster,
@@ -166,7 +169,7 @@ function restoreCopy(
   copy.reboot = undefined
   haltGuest(world, copy)
   cluster.guests.push(copy)
-  addTask(world, cluster, { ...guestTask(copy, 'restore'), forMs: 0 })
+  addTask(world, cluster, { ...guestTask(copy, 'restore'), forMs: 0, startedAgoMs: RESTORE_MS })
   completeGuestStart(world, cluster, copy)
   return actionSucceeded(`${original.id} is restored as ${copy.id} on ${to}`)
 }

@@ -20,13 +20,14 @@ export function addTask(world: World, cluster: Cluster, request: TaskRequest): T
   const hasEnded = request.forMs === 0
   const finalStatus = request.finalStatus ?? 'OK'
   const node = cluster.nodes.find(({ name }) => name === request.node)
+  const startMs = world.nowMs - (request.startedAgoMs ?? 0)
   const task: Task = {
     node: request.node,
     type: request.type,
     id: request.id,
     user: request.user ?? 'root@pam',
-    startMs: world.nowMs,
-    uptimeMs: node && world.nowMs - node.bootedMs,
+    startMs,
+    uptimeMs: node && startMs - node.bootedMs,
     serial: cluster.taskCount,
     endMs: hasEnded ? world.nowMs : undefined,
     status: hasEnded ? finalStatus : undefined,

@@ -407,6 +407,8 @@ export type TaskRequest = {
   readonly user?: string
   /** The task's duration, which is infinite if it is not known yet. */
   readonly forMs: number
+  /** How long the task has been running already. */
+  readonly startedAgoMs?: number
   /** The task's exit status, by default `OK`. */
   readonly finalStatus?: string
   readonly lines?: readonly string[]
