@@ -1,4 +1,5 @@
 import { findGravityChange, withoutBriefFaults } from '../../core/alert-catalog/worsening.ts'
+import { FIRST_READINGS_MS } from '../../core/alerts/own/lifecycle.ts'
 import { CHECK_ALERTS, isCheckAlert } from '../../core/checks/catalog.ts'
 import type { OpenAlert, SourceKind } from '../../core/checks/frame/check.ts'
 import type { AlertObservation, CoolingAlert } from '../../core/checks/frame/evaluate.ts'
@@ -14,6 +15,7 @@ type AlertConditionReporterDeps = Pick<ClusterMonitorDeps, 'alerts' | 'dispatch'
  */
 export class AlertConditionReporter {
   readonly #deps: AlertConditionReporterDeps
+  readonly #startedAt: Instant
   /**
    * The alert conditions that were reported as active. Metrics and views need this copy, because the core stores no
    * record if the alert is disabled or this instance is a follower.
@@ -28,6 +30,7 @@ export class AlertConditionReporter {
 
   constructor(deps: AlertConditionReporterDeps) {
     this.#deps = deps
+    this.#startedAt = deps.clock.now()
   }
 
   /** Returns the alerts that were reported as active and have not been resolved yet. */
@@ -50,6 +53,8 @@ export class AlertConditionReporter {
 
   /** Returns the flapping alerts whose problem has gone, each as the observation that would renew it. */
   listCoolingDown(): readonly CoolingAlert[] {
+    // A new process would renew them all, only because it has not read anything yet.
+    if (elapsedMs(this.#startedAt, this.#deps.clock.now()) < FIRST_READINGS_MS) return []
     return Object.values(this.#deps.alerts()).flatMap(({ name, subject, flapping, raised, fired, overSince }) =>
       flapping === true && raised?.holds === false && isCheckAlert(name)
         ? [{ name, subject, holds: true, sentence: `${fired?.summary}.`, overSince }]

@@ -9,7 +9,7 @@ import { findEventHost } from '../../state/node-hosts.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import { listRequests } from '../../state/rows.ts'
 import type { Event, State } from '../../state/types.ts'
-import { addMs, HOUR_MS, type Instant } from '../../time.ts'
+import { addMs, HOUR_MS, type Instant, MINUTE_MS } from '../../time.ts'
 import { computeFingerprint } from '../fingerprint.ts'
 import { buildAlertLabels, buildFiringUpdate, buildResolvedUpdate, isAlertDisabled } from './build-update.ts'
 import { type ConditionAlertName, findAlertCondition, type RegisteredCondition } from './catalog.ts'
@@ -21,6 +21,8 @@ const USUAL_DAMPING: FlapDamping = { afterEnds: 3, cooldownMs: 600_000 }
 const FLAP_WINDOW_MS = HOUR_MS
 /** How long a new process may take to make its own observations. */
 const FIRST_OBSERVATION_MS = 30_000
+/** How long a new process may take to read what shows whether the problem of a flapping alert is over. */
+export const FIRST_READINGS_MS = 2 * MINUTE_MS
 
 /** The alerts that fired or resolved while the core processed one input. Each list is in reporting order. */
 export type AlertTransitions = { readonly fired: AlertUpdate[]; readonly ended: AlertUpdate[] }
@@ -120,6 +122,19 @@ export function postponeObservedAlert(context: AlertContext, record: AlertRecord
   const maxElapsedMs = Math.max(0, (record.raised?.facts?.forMs ?? alert.forMs) - FIRST_OBSERVATION_MS)
   if (context.elapsedMs(record.since) > maxElapsedMs)
     saveAlertRecord(context, { ...record, since: addMs(context.now, -maxElapsedMs) })
+}
+
+/**
+ * Keeps the cooldown of a flapping alert from ending before a new process has had a look. One that has run out meanwhile
+ * does end, so that the next failure is told as a new one.
+ */
+export function extendCooldown(context: AlertContext, record: AlertRecord): void {
+  const { name, flapping, overSince } = record
+  const alert = findAlertCondition(name)?.alert
+  if (alert === undefined || !isCheckAlert(name) || !flapping || overSince === undefined) return
+  const remainingMs = getDamping(alert).cooldownMs - context.elapsedMs(overSince)
+  const missingMs = FIRST_READINGS_MS + FIRST_OBSERVATION_MS - remainingMs
+  if (remainingMs > 0 && missingMs > 0) saveAlertRecord(context, { ...record, overSince: addMs(overSince, missingMs) })
 }
 
 /** Advances an alert through its life cycle: it may fire, resolve, or have its record deleted. */

@@ -11,7 +11,14 @@ import { BUILT_IN_ALERTS, findAlertCondition, LASTING_ALERTS } from './catalog.t
 import { AlertContext } from './condition.ts'
 import { splitOutletKey } from './device-conditions.ts'
 import { openAllApplicableAlerts, openNewAlerts } from './discover.ts'
-import { type AlertTransitions, advanceAlert, clearAlert, postponeObservedAlert, raiseAlert } from './lifecycle.ts'
+import {
+  type AlertTransitions,
+  advanceAlert,
+  clearAlert,
+  extendCooldown,
+  postponeObservedAlert,
+  raiseAlert,
+} from './lifecycle.ts'
 import { collectNotices } from './notices.ts'
 
 /**
@@ -42,7 +49,7 @@ export function updateBuiltInAlerts(draft: Draft, before: State, input: Input): 
 
 /**
  * Clears alerts left over from the previous watchdog process, which would otherwise never resolve. If a problem still
- * exists, the new process raises its alert again. Other pending alerts are postponed.
+ * exists, the new process raises its alert again. Other pending alerts and cooldowns are postponed.
  */
 function clearPreviousProcessAlerts(context: AlertContext): void {
   // The `started` input does not always mean a process restart. An instance also receives it on becoming the leader.
@@ -50,8 +57,10 @@ function clearPreviousProcessAlerts(context: AlertContext): void {
   for (const record of listAlertRecords(context.state.alerts)) {
     const registered = findAlertCondition(record.name)
     const sentence = registered?.alert.resolveAtStart?.(isTakeover, record.subject)
-    if (registered === undefined || sentence === undefined) postponeObservedAlert(context, record)
-    else clearAlert(context, registered.name, record.subject, sentence)
+    if (registered !== undefined && sentence !== undefined)
+      clearAlert(context, registered.name, record.subject, sentence)
+    else if (record.state === 'firing') extendCooldown(context, record)
+    else postponeObservedAlert(context, record)
   }
 }
 

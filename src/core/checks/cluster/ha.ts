@@ -1,7 +1,8 @@
 import type { GuestModel } from '../../cluster/model-types.ts'
+import { getNodeTimes } from '../../cluster/node-times.ts'
 import type { HaService } from '../../cluster/types.ts'
 import { formatDurationText, formatGuestName } from '../../format.ts'
-import { elapsedMs } from '../../time.ts'
+import { elapsedMs, isReached } from '../../time.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import {
   buildMetricSamples,
@@ -149,6 +150,20 @@ const haStuckAlert: CheckAlert = {
  */
 const FENCE_COUNTDOWN_MS = 150_000
 
+/**
+ * A restart of the watchdog forgets the warnings. The countdown that an earlier process has reported may then go on, until
+ * it is over or the node's resource manager has written its status again.
+ */
+function mayCountDownUnseen({ model, evidence: { watchedSince }, open }: ClusterContext, node: string): boolean {
+  const { since } = open('PveFenceCountdown').find(({ subject }) => subject === node) ?? {}
+  if (since === undefined || watchedSince === undefined || isReached(watchedSince, since)) return false
+  const ageMs = elapsedMs(since, model.at)
+  const { lrm } = findNodeByName(model, node) ?? {}
+  const warnedS = getNodeTimes(model, node).nowS - ageMs / 1000
+  const isManagedAgain = lrm !== undefined && lrm.state !== 'lost_agent_lock' && lrm.timestampS > warnedS
+  return ageMs <= FENCE_COUNTDOWN_MS && !isManagedAgain
+}
+
 const fenceCountdownAlert: CheckAlert = {
   severity: 'critical',
   stake: 'availability',
@@ -163,7 +178,7 @@ const fenceCountdownAlert: CheckAlert = {
       .filter(([, { at }]) => elapsedMs(at, model.at) <= FENCE_COUNTDOWN_MS)
       .map(([subject, { sentence }]) => ({ subject, sentence })),
   // Keep the alert open while fencing warnings are unavailable, because the node may still be about to reset.
-  isKnown: ({ evidence }) => evidence.imminentFences !== undefined,
+  isKnown: (context, node) => context.evidence.imminentFences !== undefined && !mayCountDownUnseen(context, node),
   describeResolution: nodeResolutionMessage(
     ({ name, online, own }) => {
       const prefix = `The HA watchdog on ${name} is no longer counting down to a reset`

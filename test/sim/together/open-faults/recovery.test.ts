@@ -7,12 +7,10 @@ import { failure } from '../../../../src/core/result.ts'
 import { SqliteStore } from '../../../../src/store/store.ts'
 import { realCore } from '../../core.ts'
 import { night as powerNight } from '../../power/story.ts'
-import { Audience } from '../../problems/audience.ts'
 import { ProofNight } from '../../proofs/proof-night.ts'
 import { operationOf, untilCut, site as watchedSite, withPolicy } from '../../scenarios/scenario.ts'
 import { MINUTE, SECOND } from '../../setup.ts'
 import { Simulation } from '../../simulation.ts'
-import { isRing } from '../sites/arrivals.ts'
 import { FIXED, openSite } from './known-failure.ts'
 
 // Each title states the right behaviour. The assertions with `FIXED` hold today's wrong result, and fail once it is fixed.
@@ -42,41 +40,6 @@ describe('recovery', () => {
     expect([site.world.cuts, stateOf('pve2'), stateOf('pve3')]).toEqual([[], 'up', 'hung'])
     await wait(9, () => cuts().length > 0)
     expect(cuts()).toEqual(['pve3'])
-  })
-})
-
-describe('a restart of the watchdog while a node loses corosync', () => {
-  async function openHaSite() {
-    const audience = new Audience()
-    const { site, wait } = await openSite({ ha: 'yes', storage: 'ceph 3/2' }, undefined, audience)
-    return { site, wait, posts: () => audience.on('slack') }
-  }
-
-  test('the warning of a reset stays open', async () => {
-    const { site, wait } = await openHaSite()
-    const isWarning = () =>
-      Object.values(site.watchdog.daemon?.state().alerts ?? {}).some(
-        ({ name, state }) => name === 'PveFenceCountdown' && state === 'firing',
-      )
-    site.act({ kind: 'partition', host: 'pve3' })
-    expect(await wait(1, isWarning)).toBe(true)
-    site.watchdog.kill(5_000)
-    expect(await wait(0.25, () => site.watchdog.daemon !== undefined && !isWarning()), FIXED).toBe(true)
-  })
-
-  test('a flapping loss of quorum that is over does not ring again', async () => {
-    const { site, wait, posts } = await openHaSite()
-    for (let blip = 0; blip < 4; blip++) {
-      site.act({ kind: 'partition', host: 'pve3' })
-      await wait(0.6)
-      site.act({ kind: 'rejoin', host: 'pve3' })
-      await wait(3.4)
-    }
-    await wait(4)
-    const earlierCount = posts().length
-    site.watchdog.kill(5_000)
-    await wait(1)
-    expect(posts().slice(earlierCount).some(isRing), FIXED).toBe(true)
   })
 })
 
