@@ -25,7 +25,7 @@ const REASONS: Readonly<Record<string, string>> = {
   'no-startall': 'the node has not started its guests',
   'startall-stopped': 'the node was kept from starting its guests',
   starting: 'the guest is being started',
-  copy: 'a copy of the guest is running',
+  copy: 'a copy of the guest has taken its place',
   device: 'another guest uses its device',
   mount: 'a storage of the guest is missing',
   memory: 'the node lacks memory',

@@ -24,6 +24,8 @@ import type { Task } from './types.ts'
 export type GuestRun = Pick<GuestModel, 'name' | 'onboot' | 'hostPaths'> &
   GuestHistory & {
     readonly upMs?: number
+    /** When it was first missed after its last run. It is set only while `upMs` is not. */
+    readonly missedMs?: number
     /** When it was first seen running after its last stop. */
     readonly startedMs?: number
     /** The time of the last failure after which it has been started again, on its node's clock. */
@@ -38,6 +40,8 @@ export type GuestRun = Pick<GuestModel, 'name' | 'onboot' | 'hostPaths'> &
     readonly lookalikes?: readonly string[]
     /** The addresses and devices that it has shared with too many running guests to list them. */
     readonly commonClaims?: readonly string[]
+    /** All addresses and devices that it had in its last run. Its configuration cannot be read while its node is away. */
+    readonly claims?: readonly string[]
   }
 export type GuestRuns = Readonly<Record<string, GuestRun | undefined>>
 
@@ -85,7 +89,8 @@ function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: St
   )
   const isSameRun = run.stoppedMs === undefined && (run.seenS ?? 0) > (getNodeTimes(model, node).bootedS ?? 0)
   if (!isReallyRunning(guest, run, model)) {
-    const history = { ...run, upMs: undefined, task: findLatestTask(guest, run, tasks) }
+    const missedMs = run.upMs === undefined ? run.missedMs : nowMs
+    const history = { ...run, upMs: undefined, missedMs, task: findLatestTask(guest, run, tasks) }
     // A backup in stop mode starts the guest again, unless its node fails.
     const isInBackup = isSameRun && mayBeInBackup(guest, model)
     if (guest.running !== false) return history
@@ -113,6 +118,7 @@ function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: St
     heldBytes: followHeldBytes(guest, run, seenS),
     lookalikes: run.lookalikes,
     commonClaims: run.commonClaims,
+    claims: run.claims,
     upMs,
     startedMs: (isSameRun ? run.startedMs : undefined) ?? nowMs,
     failedS,

@@ -5,7 +5,7 @@ import type { ClusterModel, GuestModel } from './model-types.ts'
 import { STATUS_EXPIRY_S } from './node-times.ts'
 
 // Two guests are lookalikes if both claim something that usually belongs to one. This file records which of them run side
-// by side nevertheless, as they can on separate networks or with a pool of devices.
+// by side nevertheless, as they can on separate networks or with a pool of devices, and finds those that have run in turn.
 
 export type Claim = { readonly kind: 'identity' | 'address' | 'device'; readonly key: string }
 
@@ -35,7 +35,24 @@ export function listLookalikes(guest: GuestModel, guests: readonly GuestModel[],
   )
 }
 
-/** Updates `lookalikes` in the records of the running guests. Returns `runs` itself if nothing has changed. */
+const groupFormerClaimants = memoizeByIdentity((runs: GuestRuns) => {
+  const missed = Object.entries(runs).filter(([, run]) => run?.missedMs !== undefined)
+  const claims = missed.flatMap(([id, run]) => (run?.claims ?? []).map((key) => ({ key, id })))
+  return Map.groupBy(claims, ({ key }) => key)
+})
+
+/** Returns the guests that have run in place of a stopped one, and have then gone down too, each with the claim's kind. */
+export function listFormerStandIns(guest: GuestModel, runs: GuestRuns) {
+  const { missedMs, lookalikes = [], commonClaims = [] } = runs[guest.id] ?? {}
+  if (missedMs === undefined) return []
+  const isStandIn = (id: string) => !lookalikes.includes(id) && (runs[id]?.missedMs ?? 0) > missedMs
+  const claims = listClaims(guest).filter(({ key }) => !commonClaims.includes(key))
+  return claims.flatMap(({ kind, key }) =>
+    (groupFormerClaimants(runs).get(key) ?? []).flatMap(({ id }) => (isStandIn(id) ? { id, kind } : [])),
+  )
+}
+
+/** Updates `lookalikes` and the claims in the records of the running guests. Returns `runs` itself if nothing has changed. */
 export function recordLookalikes(runs: GuestRuns, { guests, at }: ClusterModel): GuestRuns {
   // The cause of a stop is known only once its task has been listed.
   const isPutAside = ({ id }: GuestModel) =>
@@ -48,12 +65,9 @@ export function recordLookalikes(runs: GuestRuns, { guests, at }: ClusterModel):
     const run = runs[guest.id]
     if (run === undefined) continue
     // A guest whose configuration has not been read keeps its record.
-    const commonClaims =
-      guest.onboot === undefined
-        ? (run.commonClaims ?? [])
-        : listClaims(guest)
-            .filter(isCommon)
-            .map(({ key }) => key)
+    const isUnread = guest.onboot === undefined
+    const claims = isUnread ? (run.claims ?? []) : listKeys(listClaims(guest))
+    const commonClaims = isUnread ? (run.commonClaims ?? []) : listKeys(listClaims(guest).filter(isCommon))
     const known = run.lookalikes ?? []
     const ids = new Set(known.filter((id) => runs[id] !== undefined))
     for (const { kind, other } of listLookalikes(guest, guests, commonClaims)) {
@@ -61,11 +75,16 @@ export function recordLookalikes(runs: GuestRuns, { guests, at }: ClusterModel):
       // An owner who has started a copy by mistake stops it again, and may later use it as a stand-in.
       else if (kind !== 'device' && isPutAside(other)) ids.delete(other.id)
     }
-    const isSame = [...ids].join() === known.join() && commonClaims.join() === (run.commonClaims ?? []).join()
-    if (!isSame) changed[guest.id] = { ...run, lookalikes: [...ids], commonClaims }
+    const lookalikes = [...ids]
+    const isSame =
+      isSameList(lookalikes, known) && isSameList(claims, run.claims) && isSameList(commonClaims, run.commonClaims)
+    if (!isSame) changed[guest.id] = { ...run, lookalikes, claims, commonClaims }
   }
   return Object.keys(changed).length === 0 ? runs : { ...runs, ...changed }
 }
+
+const listKeys = (claims: readonly Claim[]) => claims.map(({ key }) => key)
+const isSameList = (list: readonly string[], stored: readonly string[] = []) => list.join() === stored.join()
 
 /** The guests of a node that hangs can still be listed as running when a copy starts on another node. */
 function areStatusesConcurrent(a: GuestModel, b: GuestModel): boolean {

@@ -1,6 +1,6 @@
-import { type GuestRun, type GuestRuns, getHeldBytes } from '../../cluster/guest-runs.ts'
-import { groupGuestsByNode, isManagedByHa } from '../../cluster/guest-state.ts'
-import { type Claim, listLookalikes } from '../../cluster/lookalikes.ts'
+import { findLoss, type GuestRun, type GuestRuns, getHeldBytes, recallGuest } from '../../cluster/guest-runs.ts'
+import { groupGuestsByNode, indexGuestsById, isManagedByHa } from '../../cluster/guest-state.ts'
+import { type Claim, listFormerStandIns, listLookalikes } from '../../cluster/lookalikes.ts'
 import type { ClusterModel, GuestModel, StorageModel } from '../../cluster/model-types.ts'
 import { getNodeTimes, STATUS_EXPIRY_S } from '../../cluster/node-times.ts'
 import type { ReadinessFacts } from '../../cluster/readiness-facts.ts'
@@ -146,8 +146,20 @@ export function listRivals(guest: GuestModel, others: readonly GuestModel[], run
   )
 }
 
+/** Returns a rival that has run in the guest's place, and was lost too or is on a node that is away. It has the newer data. */
+function findLostStandIn(guest: GuestModel, model: ClusterModel, runs: GuestRuns) {
+  for (const { id, kind } of listFormerStandIns(guest, runs)) {
+    const other = indexGuestsById(model.guests).get(id)
+    if (other !== undefined && (findLoss(runs, other) !== undefined || mayBeRunning(other, model, runs)))
+      return { other: recallGuest(other, runs[id]), kind }
+  }
+  return undefined
+}
+
 function checkRivals(guest: GuestModel, model: ClusterModel, runs: GuestRuns): Unreadiness | undefined {
-  const rival = listRivals(guest, model.guests, runs).find(({ other }) => wouldRunBeside(guest, other, model, runs))
+  const rival =
+    listRivals(guest, model.guests, runs).find(({ other }) => wouldRunBeside(guest, other, model, runs)) ??
+    findLostStandIn(guest, model, runs)
   if (rival !== undefined) {
     const { other, kind } = rival
     const verb = isPredicted(guest) ? 'has "Start at boot", and would be' : 'was found'

@@ -477,6 +477,81 @@ describe('rivals', () => {
     expect(await night.comesBack('minecraft')).toBe(false)
   })
 
+  /** pve3 hangs with minecraft, and a restored copy runs on pve1. The watchdog restarts, and so forgets the configurations. */
+  async function openWithStandIn() {
+    const night = await open({ outlets: 'none' })
+    night.act('hang', { host: 'pve3' })
+    await night.wait(3)
+    night.site.kill(5_000)
+    await night.wait(1)
+    night.act('guest-restore', { guest: 'minecraft', to: 'pve1', vmid: 203, name: 'standin' })
+    await night.wait(4)
+    return night
+  }
+
+  test.each([
+    ['both nodes boot together', 60_000],
+    ['the node of the original boots first', 5 * MINUTE],
+  ])('a copy that has stood in is brought back instead of its original if %s', async (_, bootMs) => {
+    const night = await openWithStandIn()
+    night.act('set-boot-time', { host: 'pve1', bootMs })
+    night.site.kill(MINUTE)
+    await night.blackout()
+    await night.wait(10)
+    expect(['minecraft', 'standin'].filter(night.runs)).toEqual(['standin'])
+    expect(night.lines('guest-not-started')).toEqual([expect.stringMatching(/minecraft.*standin.*same MAC address/)])
+    void night.pressStart('qemu/103')
+    expect(await night.comesBack('minecraft', 1)).toBe(true)
+  })
+
+  test('an original that has run again since its copy was lost is the one that is brought back', async () => {
+    const night = await openWithStandIn()
+    night.guest('standin').tags = ['no-recover']
+    await night.blackout()
+    await night.wait(5)
+    night.act('guest-start', { guest: 'minecraft' })
+    await night.wait(2)
+    night.crash('pve3')
+    expect(await night.comesBack('minecraft')).toBe(true)
+  })
+
+  test('a guest is brought back if its stand-in had been given another address before it was lost', async () => {
+    const withAddress = (host) => ({ net1: 'virtio,bridge=vmbr0', ipconfig1: `ip=192.0.2.${host}/24` })
+    const prepare = share({ devices: withAddress(77) }, 'wiki', { running: false, onboot: false })
+    const night = await open({ outlets: 'none' }, { prepare })
+    night.act('hang', { host: 'pve3' })
+    await night.wait(3)
+    night.act('guest-start', { guest: 'wiki' })
+    await night.wait(3)
+    night.guest('wiki').devices = withAddress(78)
+    night.act('guest-reboot', { guest: 'wiki' })
+    await night.wait(35)
+    await night.blackout()
+    expect(await night.comesBack('minecraft')).toBe(true)
+  })
+
+  test('guests that have run side by side are both brought back, although one was lost later', async () => {
+    const night = await open({ outlets: 'none' }, { prepare: share({ seed: 'copy' }, 'wiki', { onboot: false }) })
+    await night.wait(4)
+    night.act('hang', { host: 'pve3' })
+    await night.wait(4)
+    await night.blackout()
+    await night.wait(5)
+    expect(['minecraft', 'wiki'].filter(night.runs)).toHaveLength(2)
+  })
+
+  test.each([
+    ['shut the copy down in Proxmox', 'guest-shutdown'],
+    ['powered the copy off from inside', 'guest-stop'],
+  ])('an original is brought back if its owner has %s', async (_, action) => {
+    const night = await openWithStandIn()
+    night.act(action, { guest: 'standin' })
+    await night.wait(2)
+    await night.blackout()
+    expect(await night.comesBack('minecraft')).toBe(true)
+    expect(night.runs('standin')).toBe(false)
+  })
+
   test('on a node without an endpoint, a guest with a rival stays off, and the next one is started', async () => {
     const prepare = (site, guest) => {
       share({ seed: 'copy' }, 'postgres', { running: false })(site, guest)

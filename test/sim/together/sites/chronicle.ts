@@ -159,13 +159,16 @@ export class Chronicle {
     return isHaManaged(cluster, guest) ? undefined : node.autostartHold?.kind
   }
 
-  /** Returns a running guest that has the same MAC address and UUID, or the same fixed address. */
-  findRunningCopy(guest: Guest): Guest | undefined {
-    const { cluster } = this.#site
+  /** Returns the guests that have the same MAC address and UUID, or the same fixed address. */
+  listCopies(guest: Guest): Guest[] {
     const identityOf = ({ seed, id }: Guest) => seed ?? id
     const isCopy = (other: Guest) =>
       identityOf(other) === identityOf(guest) || other.addresses.some((address) => guest.addresses.includes(address))
-    return cluster.guests.find((other) => other !== guest && isCopy(other) && isGuestServing(cluster, other))
+    return this.#site.cluster.guests.filter((other) => other !== guest && isCopy(other))
+  }
+
+  findRunningCopy(guest: Guest): Guest | undefined {
+    return this.listCopies(guest).find((copy) => isGuestServing(this.#site.cluster, copy))
   }
 
   isInMaintenance(node: string): boolean {

@@ -115,7 +115,6 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       subjectGuest !== undefined &&
       guestAbsence?.isStopUnseen === true &&
       chronicle.stoppedGuests.get(subjectGuest)?.isThroughProxmox === false,
-    'its copy runs': subjectGuest !== undefined && chronicle.findRunningCopy(subjectGuest) !== undefined,
     'upsd shut down by its owner': chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.by === 'owner',
     'only its power devices in reach': network.isSwitchDown,
     'several subnets': spec.subnets !== undefined,

@@ -108,7 +108,6 @@ export type Circumstance =
   | 'upsd silent on battery'
   | 'stopped while upsd was still silent'
   | 'powered off just before its node failed'
-  | 'its copy runs'
   | 'pveproxy down since the shutdown'
   | 'upsd shut down by its owner'
   | 'only its power devices in reach'

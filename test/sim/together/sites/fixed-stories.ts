@@ -909,6 +909,7 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [1.2, 'guest restored', 'minecraft'],
     ],
   },
+  'an original is not started if its restored copy is lost too': { broke: 'started twice', ...drawStory(1000108) },
   'a VM that its owner had paused stays off after a crash': {
     broke: 'started against its owner',
     site: { nodes: '1' },

@@ -8,8 +8,10 @@ type Scene = { readonly cluster: Cluster; readonly chronicle: Chronicle; readonl
 
 /** A share that goes away this shortly before a container runs may have been there when its start was requested. */
 const START_RACE_MS = 15_000
+/** A copy that runs for this long after its original has gone down has been seen in its place. */
+const STAND_IN_MS = 5 * 60_000
 
-/** Rule 1 for guests: no request starts a guest against its owner's will, before the boot gate, or beside its copy. */
+/** Rule 1 for guests: no request starts a guest against its owner's will, before the boot gate, or instead of its copy. */
 export function checkGuestStarts(change: string, scene: Scene, report: Report): void {
   const node = /nodes\/(\w+)\/startall/.exec(change)?.[1]
   if (node !== undefined && listVmids(change) === undefined)
@@ -23,7 +25,19 @@ export function checkGuestStarts(change: string, scene: Scene, report: Report): 
     const copy = scene.chronicle.findRunningCopy(guest)
     if (copy !== undefined && scene.nowMs - copy.sinceMs > UNSEEN_MS)
       report('started twice', name, `${name} was started while its copy ${copy.name} was running`)
+    const standIn = findLostStandIn(scene, guest)
+    if (standIn !== undefined)
+      report('started twice', name, `${name} was started although ${standIn.name} had run in its place`)
   }
+}
+
+/** Returns a copy that has outlasted a guest, and was then lost too. It has the newer data. */
+function findLostStandIn({ chronicle }: Scene, guest: Guest): Guest | undefined {
+  const lostAtMs = chronicle.absenceOf(guest)?.atMs ?? Number.POSITIVE_INFINITY
+  return chronicle.listCopies(guest).find((copy) => {
+    const absence = chronicle.absenceOf(copy)
+    return absence !== undefined && absence.by !== 'owner' && absence.atMs - lostAtMs > STAND_IN_MS
+  })
 }
 
 /** Rule 2 for guests: no start by the watchdog has an empty mount, or gets another guest killed. */

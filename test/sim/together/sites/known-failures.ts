@@ -348,11 +348,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       is(finding, 'not restored', 'own node off', 'upsd lost on battery', 'upsd shut down by its owner'),
   },
   {
-    title: 'a restored copy is not named if it is lost too, and its original is started in its place',
-    story: drawStory(1000108),
-    matches: (finding) => is(finding, 'not reported', 'its copy runs') && finding.subject === 'standin',
-  },
-  {
     title: 'an all-clear gives an old time if a Raspberry Pi has not yet corrected its clock after a blackout',
     story: drawStory(40039),
     matches: (finding) => is(finding, 'untrue', 'clock not yet set') && finding.sentence.includes('gives an end time'),
