@@ -1,6 +1,7 @@
 import { memoizeByIdentity } from '../state/memoize.ts'
 import { MINUTE_MS } from '../time.ts'
 import { type GuestRun, type GuestRuns, wasStoppedAlone } from './guest-runs.ts'
+import { indexGuestsById } from './guest-state.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
 import { STATUS_EXPIRY_S } from './node-times.ts'
 
@@ -41,14 +42,22 @@ const groupFormerClaimants = memoizeByIdentity((runs: GuestRuns) => {
   return Map.groupBy(claims, ({ key }) => key)
 })
 
-/** Returns the guests that have run in place of a stopped one, and have then gone down too, each with the claim's kind. */
-export function listFormerStandIns(guest: GuestModel, runs: GuestRuns) {
+/**
+ * Returns the guests that have run in place of a stopped one and have then gone down too, each with the claim's kind. A
+ * guest that has only taken its turn at a device is not one of them.
+ */
+export function listFormerStandIns(guest: GuestModel, guests: readonly GuestModel[], runs: GuestRuns) {
   const { missedMs, lookalikes = [], commonClaims = [] } = runs[guest.id] ?? {}
   if (missedMs === undefined) return []
-  const isStandIn = (id: string) => !lookalikes.includes(id) && (runs[id]?.missedMs ?? 0) > missedMs
-  const claims = listClaims(guest).filter(({ key }) => !commonClaims.includes(key))
+  const hasRunLater = ({ id }: GuestModel) => !lookalikes.includes(id) && (runs[id]?.missedMs ?? 0) > missedMs
+  const mayStillClaim = (other: GuestModel, key: string) =>
+    other.onboot === undefined || listKeys(listClaims(other)).includes(key)
+  const claims = listClaims(guest).filter(({ kind, key }) => kind !== 'device' && !commonClaims.includes(key))
   return claims.flatMap(({ kind, key }) =>
-    (groupFormerClaimants(runs).get(key) ?? []).flatMap(({ id }) => (isStandIn(id) ? { id, kind } : [])),
+    (groupFormerClaimants(runs).get(key) ?? [])
+      .flatMap(({ id }) => indexGuestsById(guests).get(id) ?? [])
+      .filter((other) => hasRunLater(other) && mayStillClaim(other, key))
+      .map((other) => ({ other, kind })),
   )
 }
 

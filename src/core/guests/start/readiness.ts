@@ -1,5 +1,5 @@
-import { findLoss, type GuestRun, type GuestRuns, getHeldBytes, recallGuest } from '../../cluster/guest-runs.ts'
-import { groupGuestsByNode, indexGuestsById, isManagedByHa } from '../../cluster/guest-state.ts'
+import { type GuestRun, type GuestRuns, getHeldBytes, recallGuest } from '../../cluster/guest-runs.ts'
+import { groupGuestsByNode, isManagedByHa } from '../../cluster/guest-state.ts'
 import { type Claim, listFormerStandIns, listLookalikes } from '../../cluster/lookalikes.ts'
 import type { ClusterModel, GuestModel, StorageModel } from '../../cluster/model-types.ts'
 import { getNodeTimes, STATUS_EXPIRY_S } from '../../cluster/node-times.ts'
@@ -57,6 +57,7 @@ export function listUnreadiness(
     checkStartall(guest, model, facts),
     checkOwnStart(guest, model, facts.runs),
     checkRivals(guest, model, facts.runs),
+    checkStandIns(guest, model, facts.runs),
     checkMounts(guest, model, facts),
     checkMemory(guest, model, facts),
   ].filter((reason) => reason !== undefined)
@@ -146,20 +147,8 @@ export function listRivals(guest: GuestModel, others: readonly GuestModel[], run
   )
 }
 
-/** Returns a rival that has run in the guest's place, and was lost too or is on a node that is away. It has the newer data. */
-function findLostStandIn(guest: GuestModel, model: ClusterModel, runs: GuestRuns) {
-  for (const { id, kind } of listFormerStandIns(guest, runs)) {
-    const other = indexGuestsById(model.guests).get(id)
-    if (other !== undefined && (findLoss(runs, other) !== undefined || mayBeRunning(other, model, runs)))
-      return { other: recallGuest(other, runs[id]), kind }
-  }
-  return undefined
-}
-
 function checkRivals(guest: GuestModel, model: ClusterModel, runs: GuestRuns): Unreadiness | undefined {
-  const rival =
-    listRivals(guest, model.guests, runs).find(({ other }) => wouldRunBeside(guest, other, model, runs)) ??
-    findLostStandIn(guest, model, runs)
+  const rival = listRivals(guest, model.guests, runs).find(({ other }) => wouldRunBeside(guest, other, model, runs))
   if (rival !== undefined) {
     const { other, kind } = rival
     const verb = isPredicted(guest) ? 'has "Start at boot", and would be' : 'was found'
@@ -168,6 +157,21 @@ function checkRivals(guest: GuestModel, model: ClusterModel, runs: GuestRuns): U
   }
   const isUnread = guest.onboot === undefined || listUnreadGuests(model.guests).length > 0
   return isUnread && !isPredicted(guest) ? UNREAD : undefined
+}
+
+/** An owner who stops a stand-in, in Proxmox or from inside, makes way for the original. */
+function checkStandIns(guest: GuestModel, model: ClusterModel, runs: GuestRuns): Unreadiness | undefined {
+  const standIn = listFormerStandIns(guest, model.guests, runs).find(({ other }) => {
+    const cause = runs[other.id]?.stop?.cause
+    return cause !== 'person' && cause !== 'unknown'
+  })
+  if (standIn === undefined) return undefined
+  const name = formatGuestName(recallGuest(standIn.other, runs[standIn.other.id]))
+  return {
+    code: 'copy',
+    sentence: `${name} was later ${RIVALRY[standIn.kind]}, and may have newer data.`,
+    lasting: true,
+  }
 }
 
 const listUnreadGuests = memoizeByIdentity((guests: readonly GuestModel[]) =>

@@ -499,7 +499,9 @@ describe('rivals', () => {
     await night.blackout()
     await night.wait(10)
     expect(['minecraft', 'standin'].filter(night.runs)).toEqual(['standin'])
-    expect(night.lines('guest-not-started')).toEqual([expect.stringMatching(/minecraft.*standin.*same MAC address/)])
+    expect(night.lines('guest-not-started')).toEqual([
+      expect.stringMatching(/minecraft.*standin.*same MAC.*may have newer data/),
+    ])
     void night.pressStart('qemu/103')
     expect(await night.comesBack('minecraft', 1)).toBe(true)
   })
@@ -515,19 +517,52 @@ describe('rivals', () => {
     expect(await night.comesBack('minecraft')).toBe(true)
   })
 
-  test('a guest is brought back if its stand-in had been given another address before it was lost', async () => {
-    const withAddress = (host) => ({ net1: 'virtio,bridge=vmbr0', ipconfig1: `ip=192.0.2.${host}/24` })
-    const prepare = share({ devices: withAddress(77) }, 'wiki', { running: false, onboot: false })
-    const night = await open({ outlets: 'none' }, { prepare })
-    night.act('hang', { host: 'pve3' })
-    await night.wait(3)
-    night.act('guest-start', { guest: 'wiki' })
-    await night.wait(3)
-    night.guest('wiki').devices = withAddress(78)
-    night.act('guest-reboot', { guest: 'wiki' })
-    await night.wait(35)
+  test('an original stays off if its copy is off only because its node was rebooted', async () => {
+    const night = await openWithStandIn()
+    night.act('reboot', { host: 'pve1' })
+    await night.wait(6)
     await night.blackout()
-    expect(await night.comesBack('minecraft')).toBe(true)
+    expect(await night.comesBack('minecraft')).toBe(false)
+    expect(night.messages()).toContain('may have newer data')
+  })
+
+  test.each(['before', 'after'])(
+    'a guest is brought back if its stand-in is given another address %s it is lost',
+    async (moment) => {
+      const withAddress = (host) => ({ net1: 'virtio,bridge=vmbr0', ipconfig1: `ip=192.0.2.${host}/24` })
+      const spare = { running: false, onboot: false, tags: ['no-recover'] }
+      const night = await open({ outlets: 'none' }, { prepare: share({ devices: withAddress(77) }, 'wiki', spare) })
+      night.act('hang', { host: 'pve3' })
+      await night.wait(3)
+      night.act('guest-start', { guest: 'wiki' })
+      await night.wait(3)
+      if (moment === 'after') night.act('guest-oom', { guest: 'wiki' })
+      night.guest('wiki').devices = withAddress(78)
+      if (moment === 'before') night.act('guest-reboot', { guest: 'wiki' })
+      await night.wait(35)
+      // Only the stored record shows the address of a guest whose node boots late.
+      if (moment === 'before') {
+        night.act('set-boot-time', { host: night.guest('wiki').node, bootMs: 9 * MINUTE })
+        night.site.kill(MINUTE)
+      }
+      await night.blackout()
+      expect(await night.comesBack('minecraft')).toBe(true)
+    },
+  )
+
+  test('a VM that takes turns with another on a device is started, although the other one ran last', async () => {
+    const prepare = (site, guest) => {
+      share({ devices: { hostpci0: '0000:01:00' } })(site, guest)
+      Object.assign(guest('minecraft'), { running: false, tags: ['no-recover'] })
+    }
+    const night = await open(NAS, { prepare })
+    night.act('guest-shutdown', { guest: 'postgres' })
+    await night.wait(2)
+    night.act('guest-start', { guest: 'minecraft' })
+    await night.wait(4)
+    await night.blackout()
+    expect(await night.comesBack('postgres', 12)).toBe(true)
+    expect(night.lines('guest-started').join()).toContain('postgres')
   })
 
   test('guests that have run side by side are both brought back, although one was lost later', async () => {
