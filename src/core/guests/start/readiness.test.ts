@@ -31,7 +31,7 @@ test('a copy that has just been started is a rival, although it is still listed 
 })
 
 test.each([
-  [60, undefined],
+  [60, []],
   [400, ['qemu/101']],
 ])('a copy that has run for %i s on another node gives the original the lookalikes %j', (uptimeS, lookalikes) => {
   const runs = { 'qemu/100': { upMs: 0 }, 'qemu/101': { upMs: 0 } }
