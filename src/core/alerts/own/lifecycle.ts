@@ -126,7 +126,7 @@ export function postponeObservedAlert(context: AlertContext, record: AlertRecord
 
 /**
  * Keeps the cooldown of a flapping alert from ending before a new process has had a look. One that has run out meanwhile
- * does end, so that the next failure is told as a new one.
+ * does end, so that the next failure is reported as a new one.
  */
 export function extendCooldown(context: AlertContext, record: AlertRecord): void {
   const { name, flapping, overSince } = record

@@ -11,7 +11,7 @@ const START_RACE_MS = 15_000
 /** A copy that runs for this long after its original has gone down has been seen in its place. */
 const STAND_IN_MS = 5 * 60_000
 
-/** Rule 1 for guests: no request starts a guest against its owner's will, before the boot gate, or instead of its copy. */
+/** Rule 1 for guests: no request starts a guest against its owner's will, before the boot gate, or beside or instead of its copy. */
 export function checkGuestStarts(change: string, scene: Scene, report: Report): void {
   const node = /nodes\/(\w+)\/startall/.exec(change)?.[1]
   if (node !== undefined && listVmids(change) === undefined)
