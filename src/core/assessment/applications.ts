@@ -51,7 +51,7 @@ export function listApplicationFailures(
       ...(rings ? listOwnersWork(guest, report, sinceMs, application, facts) : []),
       guestExcuse && SUPERSEDED,
       application.isAnswering ? ANSWERING : undefined,
-      application.isRingDeclined ? ONLY_WARNS : undefined,
+      application.origin === 'found' && application.isRingDeclined ? ONLY_WARNS : undefined,
       application.isStarting && probeExcuse ? { ...STARTING, untilMs: probeExcuse.untilMs } : undefined,
     ]
     return { application, sinceMs, rings, excuses: keepCurrent(excuses, facts) }

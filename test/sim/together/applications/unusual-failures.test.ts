@@ -105,6 +105,18 @@ test('after "Only warn", a restart that does not help gives a warning, as the ro
   expect([night.requests(), night.levels()]).toEqual([['reboot'], ['WARNING', 'WARNING']])
 })
 
+test('"Let it ring" undoes "Only warn", so a failure rings as the row has said', async () => {
+  const night = await open({ discover: true })
+  await night.wait(1)
+  night.choose({ do: 'unconfirm', id: '8096' })
+  night.choose({ do: 'confirm', id: '8096' })
+  const { guests } = await buildApplicationList(night.daemon())
+  expect(guests.flatMap(({ applications }) => applications.map(({ outlook }) => outlook.label))).toContain('Rings')
+  night.act('application-die')
+  await night.wait(30)
+  expect(night.levels()).toContain('CRITICAL')
+})
+
 test('a restart that a mute has prevented is not blamed on a channel', async () => {
   const night = await open(RESTART)
   night.daemon().alerting.createSilence({ matchers: ['guest="qemu/103"'], forMs: 20 * MINUTE, by: 'anna', comment: '' })
