@@ -3,8 +3,9 @@ import { type Episode, type EventKind, MAINS_FAILURES } from './episodes.ts'
 import type { Story } from './story.ts'
 
 /** The share of the suitable stories that get each complication. */
-const CHANCES = { quietHours: 0.25, silentUps: 0.2, guestFault: 0.4 }
+const CHANCES = { quietHours: 0.25, silentUps: 0.2, guestFault: 0.4, witness: 0.75 }
 const FAILURES_OF_GUESTS: readonly EventKind[] = ['hang', 'panic', 'guest killed', 'guest crashes', ...MAINS_FAILURES]
+const SILENCES_OF_NODES: readonly EventKind[] = ['address lost', 'address changed', 'hang', 'card dies', 'route fails']
 
 const pick = <T>(random: () => number, all: readonly T[]) => all[Math.floor(random() * all.length)] as T
 
@@ -15,6 +16,17 @@ export function complicate(plain: Story, random: () => number): Story {
   if (random() < CHANCES.silentUps) story = withSilentUps(story, random)
   if (random() < CHANCES.guestFault) story = withGuestFault(story, random)
   return story
+}
+
+/** Gives a guest of a node that falls silent an application, whose replies would show that the node lives. */
+export function withWitness({ site, episodes }: Story, random: () => number): Story {
+  const silent = episodes.filter(([, kind]) => SILENCES_OF_NODES.includes(kind)).map(([, , node]) => node)
+  const guests = guestsOf(site).filter(
+    (guest) => guest.type !== 'lxc' && !isProvider(guest) && silent.includes(guest.node),
+  )
+  if (guests.length === 0 || site.application !== undefined || random() >= CHANCES.witness) return { site, episodes }
+  const application = { guest: pick(random, guests).name, ...(random() < 0.5 && { restart: false }) }
+  return { site: { ...site, application }, episodes }
 }
 
 function insert(episodes: readonly Episode[], [minute, ...rest]: Episode): readonly Episode[] {

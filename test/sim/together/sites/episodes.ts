@@ -9,6 +9,7 @@ export const SENTENCES = {
   wedge: 'the services of $ hang, while its kernel still responds',
   'card dies': 'the network card of $ hangs',
   'address lost': '$ loses its address for # min, but keeps its guests and its corosync link',
+  'address changed': '$ has another address for # min, also after a boot, but keeps its guests and its corosync link',
   partition: 'corosync on $ is cut off from the other nodes for # min',
   'board fails': 'the board of $ fails, so that it will not boot again',
   'boot hangs': 'the next boot of $ hangs',

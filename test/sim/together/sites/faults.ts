@@ -58,6 +58,8 @@ export class Faults {
         return node?.host.state === 'up' && this.#act({ kind: 'hang-card', host })
       case 'address lost':
         return node?.host.state === 'up' && this.#loseAddress(node, forMs)
+      case 'address changed':
+        return node?.host.state === 'up' && this.#changeAddress(node, forMs)
       case 'partition':
         return this.#disturb(forMs, (isOn) => this.#act({ kind: isOn ? 'partition' : 'rejoin', host }))
       case 'board fails':
@@ -164,6 +166,12 @@ export class Faults {
       (isOn) => lostAddresses[isOn ? 'add' : 'delete'](address),
       () => ['booting', 'standby', 'off'].includes(host.state),
     )
+  }
+
+  /** Neither a boot nor the network rescue brings back an address that the node is no longer configured with. */
+  #changeAddress({ address }: ClusterNode, forMs: number): Promise<boolean> {
+    const { lostAddresses } = this.#site.network
+    return this.#disturb(forMs, (isOn) => lostAddresses[isOn ? 'add' : 'delete'](address))
   }
 
   /** A network card that has hung stays dead when the switch is back. */

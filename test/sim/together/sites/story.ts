@@ -1,6 +1,6 @@
 import { seededRandom } from '../../../e2e/site/seeded-random.ts'
 import { guestsOf, isProvider } from './build.ts'
-import { complicate } from './complications.ts'
+import { complicate, withWitness } from './complications.ts'
 import { describeEpisode, type Episode, type EventKind, MAINS_FAILURES, SENTENCES } from './episodes.ts'
 import { drawGuestStory, FIRST_GUEST_SEED } from './pairs/stories.ts'
 import { drawSite, listStoragesOnMains, nodesOf, pickWeighted, type SiteSpec, type Traits, traitsOf } from './traits.ts'
@@ -108,6 +108,15 @@ const SCENES: readonly Scene[] = [
   [2, 'pvestatd dies', 'blackout'],
 ]
 
+/** Only the seeds from `FIRST_LOOKALIKE_SEED` on draw these, in which a node that lives looks like a hung one. */
+const LOOKALIKE_SCENES: readonly Scene[] = [
+  [30, 'address lost'],
+  [30, 'address changed'],
+  [8, 'address lost', 'hang'],
+  [4, 'address changed', 'restart'],
+  [4, 'address changed', 'elsewhere', 'hang'],
+]
+
 const hasPeers = ({ nodes }: Traits) => nodes !== '1'
 const hasOutlets = ({ outlets }: Traits) => outlets !== 'none'
 const hasNasOnMains = (traits: Traits) => listStoragesOnMains(traits).length > 0
@@ -146,22 +155,30 @@ const RESTORE_CHANCE = 0.2
 export const FIRST_COMMON_SEED = 1_000_001
 const COMMONEST_SITE = { nodes: '1', watchdog: 'guest' } as const
 const SAG_CHANCE = 0.3
+/** From this seed on, stories also have the lookalike scenes, and another third of the sites is one node with a plug. */
+export const FIRST_LOOKALIKE_SEED = 3_000_001
+const PLUGGED_SITE = { nodes: '1', watchdog: 'machine', outlets: 'metered' } as const
 
 /** The complications have their own random stream, so a change to them leaves the rest of each story as it is. */
 export function drawStory(seed: number): Story {
   if (seed >= FIRST_GUEST_SEED) return drawGuestStory(seed).story
   const random = seededRandom(seed)
-  return complicate(drawPlainStory(drawSiteOfSeed(seed, random), random), seededRandom(~seed))
+  const hasLookalikes = seed >= FIRST_LOOKALIKE_SEED
+  const scenes = hasLookalikes ? [...SCENES, ...LOOKALIKE_SCENES] : SCENES
+  const chance = seededRandom(~seed)
+  const story = complicate(drawPlainStory(drawSiteOfSeed(seed, random), scenes, random), chance)
+  return hasLookalikes ? withWitness(story, chance) : story
 }
 
 function drawSiteOfSeed(seed: number, random: () => number): SiteSpec {
   if (seed < FIRST_COMMON_SEED) return drawSite(random)
   const isCommonest = (seed - FIRST_COMMON_SEED) % 3 === 0
+  const isPlugged = seed >= FIRST_LOOKALIKE_SEED && (seed - FIRST_COMMON_SEED) % 3 === 1
   const gauge = random() < SAG_CHANCE ? 'sagging' : undefined
-  return drawSite(random, { ...(isCommonest && COMMONEST_SITE), gauge })
+  return drawSite(random, { ...(isCommonest && COMMONEST_SITE), ...(isPlugged && PLUGGED_SITE), gauge })
 }
 
-function drawPlainStory(site: SiteSpec, random: () => number): Story {
+function drawPlainStory(site: SiteSpec, scenes: readonly Scene[], random: () => number): Story {
   const pick = <T>(all: readonly T[]) => all[Math.floor(random() * all.length)] as T
   // Nobody could tell the crash of a guest that does not start at boot from its shutdown.
   const guests = guestsOf(site).filter(({ onboot }) => onboot)
@@ -205,11 +222,11 @@ function drawPlainStory(site: SiteSpec, random: () => number): Story {
   for (let remaining = pick([1, 2, 2, 2, 3]); remaining > 0; remaining -= 1) {
     minute = Math.max(minute, Math.min(...nodes.map((each) => busyUntilMinute.get(each) ?? 0)))
     if (minute === FOR_GOOD) break
-    let scene = drawScene(random, traits)
+    let scene = drawScene(scenes, random, traits)
     let node = pick(nodes.filter(isFree))
     // A hang leaves nothing to decide without outlets, or on the node of the watchdog, so it gets two more draws.
     for (let draws = 0; draws < 2 && scene.includes('hang') && (node === ownNode || !hasOutlets(traits)); draws += 1) {
-      scene = drawScene(random, traits)
+      scene = drawScene(scenes, random, traits)
       node = pick(nodes.filter(isFree))
     }
     for (const step of scene) {
@@ -254,8 +271,8 @@ function estimateDownMinutes(traits: Traits, kind: EventKind, minutes: number, i
   return hasOutlets(traits) && traits.firmware !== 'stays off' ? RECOVERY_MINUTES + bootMinutes : FOR_GOOD
 }
 
-function drawScene(random: () => number, traits: Traits) {
-  const possible = SCENES.filter((scene) => scene.every((step) => NEEDS[step]?.(traits) ?? true))
+function drawScene(scenes: readonly Scene[], random: () => number, traits: Traits) {
+  const possible = scenes.filter((scene) => scene.every((step) => NEEDS[step]?.(traits) ?? true))
   const weights = Object.fromEntries(possible.map(([weight], index) => [index, weight]))
   const [, ...steps] = possible[Number(pickWeighted(random, weights))] as Scene
   return steps
