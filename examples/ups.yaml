@@ -41,6 +41,7 @@ ups:
     - { host: pve2, units: [rack], mac: "bc:24:11:00:00:02" }
     - { host: pve3, units: [rack], mac: "bc:24:11:00:00:03" }
   # If the watchdog runs on one of these nodes, that node stays up without its other guests until the battery is low.
+  # This is the default only without `stages`.
   stayUp: true
   stages:
     - { name: shed, after: 2m, shed: [batch] }

@@ -50,10 +50,10 @@ describe('the alerting configuration', () => {
   })
 
   it.each([
-    ['', false],
+    ['', true],
     ['alerts: { ring: critical }', false],
     ['alerts: { ring: when-needed }', true],
-  ])('problems ring only when needed if the owner has chosen that: "%s"', (text, ringsWhenNeeded) => {
+  ])('problems ring only when needed unless the owner has chosen otherwise: "%s"', (text, ringsWhenNeeded) => {
     expect(toAlertPolicy(accepted(text).alerting, [])).toMatchObject({ ringsWhenNeeded })
   })
 

@@ -60,7 +60,7 @@ export function toAlertPolicy(configuration: AlertingConfiguration, channels: re
     disabled: disable,
     remindEveryMs: alerts.remindEveryMs ?? 4 * HOUR_MS,
     isRemindEverySet: alerts.remindEveryMs !== undefined,
-    ringsWhenNeeded: ring === 'when-needed',
+    ringsWhenNeeded: ring !== 'critical',
   })
 }
 

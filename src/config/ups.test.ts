@@ -34,6 +34,16 @@ it('without stages the primary hosts go down after 15 minutes, and the others af
   })
 })
 
+it.each([
+  ['', true],
+  ['stages: []', true],
+  ['stayUp: false', false],
+  [`stages: ${STAGES}`, undefined],
+  [`phases: ${STAGES}`, undefined],
+])('the watchdog’s host stays up unless the owner has written stages or declined: "%s"', (line, stayUp) => {
+  expect(load(line).stayUp).toBe(stayUp)
+})
+
 it('`ups.phases` still means `ups.stages`', () => {
   expect(load(`phases: ${STAGES}`)).toStrictEqual(load(`stages: ${STAGES}`))
 })

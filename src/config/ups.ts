@@ -17,11 +17,15 @@ export function resolveUps(parsed: ParsedFile) {
     const usable = listShutdownMethods(parsed, entry)
     return (entry.shutdownBy ?? []).flatMap((method) => (usable.includes(method) ? [] : [{ host: entry.host, method }]))
   })
+  // Stages that the owner has written keep their times.
+  const staysUpByDefault = plan.stayUp === undefined && stages.length === 0
   return {
     // Empty lists are left out, because the instances of a pair compare this section, also with older versions.
     ...(logins.length === 0 ? {} : { logins }),
     /** The entries of `shutdownBy` for which nothing is configured. The policy does not contain them. */
     ...(ignoredMethods.length === 0 ? {} : { ignoredMethods }),
+    /** Set if `policy.stayUp` is true although the file does not say so. */
+    ...(staysUpByDefault && { staysUpByDefault }),
     units: units.map(({ deadMs, nominalWatts, login, ...connection }) => ({ ...connection, ...login })),
     pollMs,
     policy: exactTypeChecker<UpsPolicy>()({
@@ -29,6 +33,7 @@ export function resolveUps(parsed: ParsedFile) {
       hosts: hosts.map((entry) => resolvePoweredHost(parsed, entry)),
       stages: stages.length === 0 ? defaultStages(hosts, primary) : stages,
       ...plan,
+      ...(staysUpByDefault && { stayUp: true }),
     }),
   }
 }

@@ -78,6 +78,7 @@ export class PageSite {
     this.channel = channel
     this.url = `http://${address}:${PORT}/`
     this.configuration = {
+      alerts: { ring: 'critical' },
       ...parse(renderLabConfiguration(lab, paths, PORT, Math.min(clock.pace, MAX_PACE_FOR_TIMEOUTS), occasions)),
       http: { listen: address, port: PORT, url: this.url },
       hooks: { token: this.secret('hook-token', HOOK_TOKEN) },

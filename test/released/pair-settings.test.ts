@@ -30,6 +30,10 @@ test.each([
   expect(listDifferences(FILE + line)).toEqual(paths)
 })
 
+test('an instance that turns the default of `stayUp` off differs', () => {
+  expect(listDifferences(FILE.replace('\nups:\n', '\nups:\n  stayUp: false\n'))).toEqual(['ups'])
+})
+
 test('an instance with another `startBy` or with Docker hosts differs', () => {
   const text = FILE.replace('host: nas,', 'host: nas, startBy: [firmware, wake],').replace(
     'images: {',

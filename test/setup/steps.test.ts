@@ -71,10 +71,7 @@ describe('setup notifications', () => {
     expect(site.files()).toEqual(files)
   })
 
-  test.each([
-    ['when-needed', ENTER],
-    ['critical', false],
-  ] as const)('an existing site gets `ring: %s` only by an answer, and is asked once', async (ring, answer) => {
+  test('a site with a channel is not asked when to ring, and gets no such setting', async () => {
     const site = await connected()
     const draft = new ConfigurationDraft(site.text())
     draft.set(['channels'], [{ name: 'phone', type: 'ntfy', server: await serve(new NtfyEmulator()), topic: 'lab' }])
@@ -86,17 +83,6 @@ describe('setup notifications', () => {
     ]
     expect((await site.setup('notifications', { yes: true })).exit).toBe('ok')
     expect((await site.setup('notifications', { yes: true }, addNothing)).exit).toBe('ok')
-    expect(site.written().alerts).toBeUndefined()
-
-    await site.setup('notifications', {}, [
-      ...addNothing,
-      ['test ring', ENTER],
-      ['Which buttons', ENTER],
-      ['Ring only when you are needed', answer],
-      ['Quiet hours', ENTER],
-      WRITE,
-    ])
-    expect(site.written().alerts).toEqual({ ring })
     expect(
       (
         await site.setup('notifications', {}, [
@@ -107,6 +93,7 @@ describe('setup notifications', () => {
         ])
       ).exit,
     ).toBe('ok')
+    expect(site.written().alerts).toBeUndefined()
   })
 })
 
@@ -333,7 +320,7 @@ describe('setup ups', () => {
     expect(output).toContain('The saved login does not work')
   })
 
-  test('a first plan keeps the watchdog up, and an existing one changes only if the owner agrees', async () => {
+  test('a first plan keeps the watchdog up, and one with written stages changes only if the owner agrees', async () => {
     const site = await connected()
     const { address, port } = site.lab.state().upsd!
     const script = { ups: `${address}:${port}`, grantLater: true, yes: true }
@@ -345,6 +332,10 @@ describe('setup ups', () => {
     expect(output).not.toMatch(/HOSTSYNC \d/)
 
     const forgetChoice = () => writeFileSync(site.file, readFileSync(site.file, 'utf8').replace(/^ +stayUp: .*\n/m, ''))
+    forgetChoice()
+    await site.setup('ups', { ...script, upsAfter: '2m,4m' })
+    expect(site.written().ups).toMatchObject({ stayUp: true, stages: [{ after: '2m' }, { after: '4m' }] })
+
     forgetChoice()
     await site.setup('ups', script)
     expect(site.written().ups.stayUp).toBeUndefined()

@@ -49,7 +49,11 @@ function toReleasedShape({ undecidedRepairs, variables, ...configuration }: Conf
   return {
     ...configuration,
     proxmox: proxmox.map((cluster) => ({ ...cluster, restart: cluster.restart || undefined })),
-    ups: ups && { ...ups, policy: { ...ups.policy, hosts: poweredHosts } },
+    ups: ups && {
+      ...ups,
+      staysUpByDefault: undefined,
+      policy: { ...ups.policy, hosts: poweredHosts, stayUp: ups.staysUpByDefault ? undefined : ups.policy.stayUp },
+    },
   }
 }
 

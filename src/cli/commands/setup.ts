@@ -89,7 +89,7 @@ export function setupCommand(cli: Cli): Command {
     .option('--heartbeat-file <file>', 'the ping URL for Healthchecks, Uptime Kuma or a similar service')
     .option(
       '--ring <when>',
-      'when-needed rings only if a failure needs you, and is the default with a first channel; critical rings for every critical alert',
+      'when-needed rings only if a failure needs you, and is the default; critical rings for every critical alert',
     )
     .option(
       '--quiet-hours <hours>',
@@ -119,7 +119,10 @@ export function setupCommand(cli: Cli): Command {
       '--ups-after <first,last>',
       'time on battery before shutdown: one value for most hosts and one for the --ups-last host; implies --ups-timing clock, whose default is 5m,15m',
     )
-    .option('--ups-stay-up', 'keep the watchdog’s host up until the battery is low; the default for a first UPS')
+    .option(
+      '--ups-stay-up',
+      'keep the watchdog’s host up until the battery is low; the default unless you have written stages',
+    )
     .option('--ups-wake <host=mac,...>', 'Wake-on-LAN MAC addresses for hosts that have no outlet')
     .optionsGroup('SSH:')
     .option(

@@ -45,7 +45,6 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
     await offerTestRing(session, channelNames)
     for (const name of channelNames) await offerButtons(session, name)
   }
-  if (channels.length > 0) await offerRingingWhenNeeded(session)
   await chooseQuietHours(session)
 }
 
@@ -77,21 +76,16 @@ function explainProposals(
     )
 }
 
-/** Writes the value of `--ring`, after which `setup` neither proposes one nor asks. */
+/** Writes the value of `--ring`, after which `setup` does not propose one. */
 export function applyRingOption({ draft }: SetupSession, ring: string): void {
   if (!RING_VALUES.includes(ring))
     throw new SetupAbortedError('usage', `--ring ${ring}: expected one of ${RING_VALUES.join(', ')}.`)
   draft.set(RING_PATH, ring)
 }
 
-/** Only an answer changes how an existing site rings. A refusal is written too, so that the offer is not repeated. */
-async function offerRingingWhenNeeded(session: SetupSession): Promise<void> {
-  if (session.dialogue.isAttended && session.draft.get(RING_PATH) === undefined) await askWhenToRing(session)
-}
-
 export async function askWhenToRing(session: SetupSession): Promise<void> {
   const { dialogue, draft } = session
-  const before = draft.get(RING_PATH)
+  const before = draft.get(RING_PATH) ?? 'when-needed'
   const conditions = 'if nothing will repair it, if it lasts 15 minutes, or if it keeps coming back'
   dialogue.print(
     'plain',
@@ -104,7 +98,7 @@ export async function askWhenToRing(session: SetupSession): Promise<void> {
     : 'critical'
   draft.set(RING_PATH, ring)
   // On ntfy, rings now have another priority than those that were tested so far.
-  if (ring !== (before ?? 'critical')) suggestRingingLater(session)
+  if (ring !== before) suggestRingingLater(session)
 }
 
 /** Adds and tests a channel or heartbeat, and only then removes the one that it replaces. */

@@ -31,7 +31,7 @@ export function describeQuietHours(session: SetupSession): string {
 function describeEffect(session: SetupSession): string {
   const held = 'Quiet hours hold back warnings, such as a failed backup, and notices until they end.'
   const effect =
-    session.configuration().alerting.alerts.ring === 'when-needed'
+    session.configuration().alerting.alerts.ring !== 'critical'
       ? `${held} That includes a failure that is being repaired. Critical alerts that need you, and a guest that a failure has left down, still ring at once.`
       : `${held} Critical alerts still ring at once. A guest without "Start at boot" that a failure has left down is only a warning, unless you set alerts.ring to when-needed.`
   if (session.draft.get(['applications', 'discover']) !== true) return effect

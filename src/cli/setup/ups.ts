@@ -84,12 +84,12 @@ function mayStopWithHost(session: SetupSession, state: State | undefined): boole
   return state.policy.hosts.some(({ name }) => runsWatchdog(state, name) !== 'no')
 }
 
-/** A plan that was written without `stayUp` gets it only if the owner agrees. */
+/** A plan whose stages were written without `stayUp` gets it only if the owner agrees. */
 async function chooseStayingUp(session: SetupSession, state: State | undefined): Promise<void> {
   const { dialogue, draft } = session
   const path = ['ups', 'stayUp']
   if (dialogue.consumeOption('upsStayUp') === true) return draft.set(path, true)
-  if (draft.get(path) !== undefined) return
+  if (session.configuration().ups?.policy.stayUp !== undefined) return
   if (!dialogue.canPrompt) return
   if (!mayStopWithHost(session, state)) {
     const upsdHost = state && findStagedUpsdHost(withDraftPlan(session, state))
@@ -378,6 +378,8 @@ async function chooseStages(session: SetupSession): Promise<SetupResult> {
     { name: 'secondaries', after: times[0], hosts: hosts.filter((host) => !primary.includes(host)) },
     { name: 'last', after: times[1], hosts: primary },
   ]
+  // Written stages would otherwise turn the default off.
+  if (draft.get(['ups', 'stayUp']) === undefined) draft.set(['ups', 'stayUp'], true)
   for (const stage of stages) if (stage.hosts.length > 0) draft.append(['ups', 'stages'], stage)
   return { ok: true }
 }

@@ -3,12 +3,14 @@ import { REGISTRIES } from '../../app/registry.ts'
 import { parseConfiguration } from '../load.ts'
 import { ownShutdownRisk } from './ups.ts'
 
-const SITE = `
+const DEFAULT_SITE = `
 hosts: [{ name: pve1, address: 10.0.0.1 }, { name: pve2, address: 10.0.0.2 }]
 proxmox: [{ endpoints: [{ url: 'https://10.0.0.1:8006' }], token: { id: 'a@pve!b', secret: { env: T } } }]
 ups:
   units: [{ name: rack, server: 10.0.0.9 }]
   hosts: [{ host: pve1, units: [rack] }, { host: pve2, units: [rack] }]
+`
+const SITE = `${DEFAULT_SITE}  stayUp: false
 `
 
 function warningsFor(text, machine = {}) {
@@ -27,6 +29,7 @@ test.each([
 
 test('a watchdog that outlasts the plan is not warned', () => {
   expect(warningsFor(SITE)).toEqual([])
+  expect(warningsFor(`${DEFAULT_SITE}runsIn: 105`)).toEqual([])
   expect(warningsFor(`${SITE}runsIn: none`, { guest: 'container' })).toEqual([])
   expect(warningsFor(`${SITE.replace(/ups:.*/s, '')}runsIn: 105`)).toEqual([])
 })

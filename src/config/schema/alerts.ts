@@ -138,7 +138,7 @@ export const alertsSchema = section({
     .enum(['critical', 'when-needed'])
     .optional()
     .describe(
-      'Which problems ring, that is, are sent as critical messages. With `critical`, every problem with a critical alert does. With `when-needed`, a problem rings only if it needs you, and is reported silently while it is being repaired. Default: `critical`; `setup` proposes `when-needed`.',
+      'Which problems ring, that is, are sent as critical messages. With `critical`, every problem with a critical alert does. With `when-needed`, a problem rings only if it needs you, and is reported silently while it is being repaired. Default: `when-needed`.',
     ),
   quietHours: quietHoursSchema,
   runbookUrl: z

@@ -166,7 +166,7 @@ export const upsSchema = section(
       .boolean()
       .optional()
       .describe(
-        'If true, a host that runs the watchdog or upsd only shuts down its other guests at its stage, and stays up until the battery is low. The watchdog can then start everything again if mains power returns before that. `setup` writes it for new sites. Default: false.',
+        'If true, a host that runs the watchdog or upsd only shuts down its other guests at its stage, and stays up until the battery is low. The watchdog can then start everything again if mains power returns before that. Default: true, unless you have written `stages`.',
       ),
     pollMs: duration(200, MINUTE_MS).prefault('1s').describe('How often the UPS status is polled.'),
     debounceMs: duration(0, 10 * MINUTE_MS)

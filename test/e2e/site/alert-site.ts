@@ -81,7 +81,7 @@ export class AlertSite {
       http: { listen: this.address, port: 8000 },
       hooks: { token: this.secret('hook-token', TOKEN) },
       channels: [{ name: 'sink', type: 'webhook', url: this.webhook, rate: { burst: 1000, every: '1ms' } }],
-      alerts: { groupWait: '50ms', drill: { every: '0s' } },
+      alerts: { ring: 'critical', groupWait: '50ms', drill: { every: '0s' } },
       ...more,
     }
     writeFileSync(this.configurationFile, stringify(configuration))

@@ -19,7 +19,7 @@ export type Arrival = {
 }
 
 /** Returns the configuration of the channels, with these settings under `alerts`. */
-export function settingsWith(alerts: object = {}): object {
+export function settingsWith(alerts: object = {}) {
   return {
     http: { url: 'https://watchdog.example' },
     alerts: { sender: 'watchdog', drill: { every: '0s' }, ...alerts },

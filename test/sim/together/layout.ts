@@ -6,7 +6,7 @@ export type Layout = {
   readonly nodes: readonly string[]
   readonly version: ProxmoxVersion
   /** Further sections of the configuration. */
-  readonly settings?: object
+  readonly settings?: { readonly alerts?: object; readonly [section: string]: unknown }
   /** Replaces the usual site, which has one UPS, one metered strip and a watchdog on its own machine. */
   readonly surroundings?: Surroundings
 }
@@ -100,6 +100,7 @@ export function worldOf(layout: Layout): WorldSpec {
 export function configurationOf({ nodes, settings }: Layout, mode: Mode, stateDirectory: string): object {
   return {
     ...settings,
+    alerts: { ring: 'critical', ...settings?.alerts },
     mode,
     stateDirectory,
     rounds: { interval: '20s', failureThreshold: 3 },

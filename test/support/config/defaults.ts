@@ -8,11 +8,12 @@ import type { UpsPolicy } from '../../../src/core/state/ups-policy.ts'
 import { TEST_REGISTRIES } from './registries.ts'
 
 // The defaults for tests are derived from this minimal configuration. Tests override only the values they need, so
-// adding a configuration key does not break them.
+// adding a configuration key does not break them. A test that needs `stayUp` or `ring: when-needed` turns it on.
 
 const minimalFile = {
   hosts: [{ name: 'pve1', address: '192.0.2.1' }],
-  ups: { units: [{ name: 'rack', server: '192.0.2.9' }] },
+  ups: { units: [{ name: 'rack', server: '192.0.2.9' }], stayUp: false },
+  alerts: { ring: 'critical' },
 }
 const parsedMinimalFile = configurationSchema(TEST_REGISTRIES).parse(minimalFile)
 const { configuration } = resolveConfiguration(parsedMinimalFile, minimalFile, TEST_REGISTRIES)

@@ -35,7 +35,7 @@ export const ALERT_ENTRIES: readonly MenuEntry[] = [
     describe(session) {
       if (!hasChannel(session)) return undefined
       const { ring } = session.configuration().alerting.alerts
-      return ring === 'when-needed' ? 'only when you are needed' : 'for every critical alert'
+      return ring === 'critical' ? 'for every critical alert' : 'only when you are needed'
     },
     ask: askWhenToRing,
   },

@@ -167,7 +167,7 @@ test('no late packet begins a boot that the outlet would then cut', async () => 
   const units = [{ name: 'ups', upsName: 'ups', server: serviceAddress(LONE_NODE, 'upsd') }]
   const hosts = [{ host: 'pve1', units: ['ups'], mac: macOf('pve1') }]
   const { site, wait, stateOf } = await openSite({ ...LONE_NODE, outlets: 'unmetered', bootSeconds: '240' }, (site) => {
-    site.watchdog.sections = { ups: { units, hosts } }
+    site.watchdog.sections = { ups: { units, hosts, stayUp: false } }
   })
   site.act({ kind: 'mains-off' })
   await wait(18)

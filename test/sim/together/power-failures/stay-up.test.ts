@@ -109,7 +109,7 @@ describe('if mains power returns before the battery is low', () => {
     expect(night.stillDown).toEqual([])
   })
 
-  deepTest('a configuration without `stayUp` keeps its times, and its owner is offered the change', async () => {
+  deepTest('`stayUp: false` keeps the times of the stages', async () => {
     const night = await blackout({ stayUp: 'no' }, 25)
     expect(night.minuteOf('pve1 is shutting down')).toBe(15)
     expect(night.stillDown).toContain('pve1')

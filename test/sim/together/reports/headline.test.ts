@@ -35,7 +35,7 @@ test('a rejected token comes before an older warning, on the page and in the sta
 
 deepTest('the headline says that Proxmox cannot be read, even if the alerts about that are disabled', async () => {
   const { wait, look, fillStorage, rejectToken } = await openPage({
-    alerts: { disable: ['PveApiUnreadable', 'PveViewStale'] },
+    alerts: { ring: 'critical', disable: ['PveApiUnreadable', 'PveViewStale'] },
   })
   fillStorage()
   await wait(10)

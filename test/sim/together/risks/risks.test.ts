@@ -159,10 +159,17 @@ function setOutletsToStayOff({ watchdog }: Site): void {
   })
 }
 
+function writeStages({ watchdog, surroundings, layout }: Site): void {
+  const { ups } = surroundings.configure(watchdog.home) as { ups: object }
+  watchdog.sections = {
+    ups: { ...ups, stayUp: undefined, stages: [{ name: 'all', after: '15m', hosts: layout.nodes }] },
+  }
+}
+
 deepTest.each<[string, SiteSpec, string, ((site: Site) => void)?]>([
   ['a lone node without a plug', { nodes: '1', watchdog: 'guest', outlets: 'none' }, 'no-reset'],
   ['plugs that stay off after a blackout', { upses: 'one' }, 'outlet-stays-off', setOutletsToStayOff],
-  ['a watchdog that the plan stops early', { upses: 'one', watchdog: 'guest', stayUp: 'no' }, 'stays-off'],
+  ['a watchdog that the plan stops early', { upses: 'one', watchdog: 'guest' }, 'stays-off', writeStages],
   ['two nodes with HA and their router', { nodes: '2', ha: 'yes', router: 'guest' }, 'next-loss-fences'],
 ])('with %s, no place contradicts another, and every risk can be accepted', async (_, spec, expected, prepare) => {
   const evening = await openEvening(spec, prepare)

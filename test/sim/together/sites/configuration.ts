@@ -37,10 +37,10 @@ export function configurationOf(spec: SiteSpec, inventory: Inventory, home: Home
   }
   const draft = new ConfigurationDraft(JSON.stringify(answersOf(spec, inventory, home)))
   for (const occasion of OCCASIONS) proposeSettings(draft, occasion, machine)
-  if (spec.stayUp === 'no') draft.remove(['ups', 'stayUp'])
+  if (spec.stayUp === 'no' && spec.upses !== undefined) draft.set(['ups', 'stayUp'], false)
   if (spec.timing === 'clock') for (const key of ['timing', 'stableForWhenCharged']) draft.remove(['ups', key])
   if (spec.runsIn === 'missing') draft.remove(['runsIn'])
-  if (spec.ring === 'critical') draft.remove(['alerts', 'ring'])
+  if (spec.ring === 'critical') draft.set(['alerts', 'ring'], 'critical')
   if (spec.quietMinutes !== undefined) draft.set(['alerts', 'quietHours'], quietHoursOf(spec.quietMinutes))
   for (const { guest, restart } of listRingingApplications(spec)) {
     const vmid = inventory.guests.find(({ name }) => name === guest)?.vmid

@@ -60,7 +60,7 @@ export const VARIANTS = {
   timer: { none: 82, proved: 12, fragile: 6 },
   /** Whether upsmon runs as the primary beside upsd, set up as the manual says. */
   primary: { none: 35, upsmon: 65 },
-  /** `setup` writes `ups.stayUp`, but older configurations do not have it. */
+  /** Whether the owner has left `ups.stayUp` on. */
   stayUp: { yes: 80, no: 20 },
   /** Older configurations also have their stages at 5 and 15 minutes, and wait five minutes for stable mains. */
   timing: { battery: 60, clock: 40 },
