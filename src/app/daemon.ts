@@ -21,6 +21,7 @@ import { DeviceQueues } from '../engine/device-queues.ts'
 import { Engine } from '../engine/engine.ts'
 import { HostArchive } from '../engine/host-archive.ts'
 import { HostHistories } from '../engine/host-histories.ts'
+import { combineProbers } from '../engine/probe-rounds.ts'
 import { MAX_SKIPPED_ROUNDS, RoundScheduler } from '../engine/round-scheduler.ts'
 import { currentClusters, getCheckContext } from '../http/views/cluster-models.ts'
 import type { ReportedHealth, WebhookAuth } from '../ports/alerting.ts'
@@ -46,6 +47,7 @@ import type { NodeWatchdogs } from '../ports/node-watchdog.ts'
 import type { PairControl } from '../ports/pair.ts'
 import type { Patching, PatchRuns } from '../ports/patching.ts'
 import type { PowerDevice } from '../ports/power-device.ts'
+import type { HostProber } from '../ports/probe.ts'
 import type { RebootListResult } from '../ports/reboots.ts'
 import type { OrderResponse, UpdatesControl } from '../ports/updates.ts'
 import type { UpsControl } from '../ports/ups.ts'
@@ -132,6 +134,10 @@ export class RunningDaemon implements Daemon {
   })
   readonly #listeners = new Set<(event: Event) => void>()
   #probing: DaemonComponents['prober']
+  /** The services that ask the guests of silent nodes are loaded after the first rounds. */
+  readonly #witnesses: HostProber = {
+    runRound: async (...round) => this.#services.proxmox.witnessProber()?.runRound(...round) ?? [],
+  }
   #wakeOnLan: DaemonComponents['wakeOnLan']
   #configuration: Configuration
   #needsRestart: readonly string[] = []
@@ -173,7 +179,7 @@ export class RunningDaemon implements Daemon {
       clock,
       journal,
       breadcrumbs,
-      prober: components.prober,
+      prober: combineProbers(components.prober, this.#witnesses),
       queues: this.#deviceQueues,
       wakeOnLan: (target) => this.#wakeOnLan?.(target),
       actions: { run: (action) => this.loaded.then(() => this.#services.run(action)) },
@@ -214,7 +220,7 @@ export class RunningDaemon implements Daemon {
     this.#probeRounds = new RoundScheduler(
       this.#engine,
       clock,
-      components.prober,
+      combineProbers(components.prober, this.#witnesses),
       (sentence, fatal) => this.#reportLateRound(sentence, fatal),
       () => {
         this.hostHistories.record(this.#engine.state, this.probeStats())
@@ -404,10 +410,11 @@ export class RunningDaemon implements Daemon {
     return markAccepted(risks, this.alerting.silences())
   }
 
+  /** A power cycle is no cure to offer for a host whose guests were running. */
   #listWedgedHosts(): readonly string[] {
     const query = { code: 'host-wedged', sinceWallMs: this.now().wallMs - WEDGED_OFFER_MS, limit: MAX_WEDGED_EVENTS }
     const result = this.#deps.store.events(query)
-    return result.ok ? result.events.flatMap(({ host }) => host ?? []) : []
+    return result.ok ? result.events.flatMap(({ host, facts }) => (facts?.hasGuestReply ? [] : (host ?? []))) : []
   }
 
   images(): ImageCheck | undefined {
@@ -571,9 +578,9 @@ export class RunningDaemon implements Daemon {
     this.#wakeOnLan = next.components.wakeOnLan
     this.#configuration = configuration
     this.#names.refreshNow()
-    this.#probeRounds.setProber(prober)
+    this.#probeRounds.setProber(combineProbers(prober, this.#witnesses))
     this.#pairService?.reconfigure(configuration)
-    this.#engine.reconfigure(policy, prober)
+    this.#engine.reconfigure(policy, combineProbers(prober, this.#witnesses))
     this.#alerts.reconfigure(configuration.alerting, next.senders, configuration.http.url)
     await next.activateServices()
     this.#forgetUnconfigured()

@@ -33,6 +33,7 @@ type ProxmoxServiceApi = Pick<
   | 'guestWatchdogs'
   | 'guestOrderService'
   | 'guestRemedies'
+  | 'witnessProber'
   | 'applicationChoices'
   | 'reboots'
   | 'lastReboot'
@@ -45,6 +46,7 @@ const NOOP_PROXMOX_SERVICE: ProxmoxServiceApi = {
   guestWatchdogs: () => undefined,
   guestOrderService: () => undefined,
   guestRemedies: () => undefined,
+  witnessProber: () => undefined,
   applicationChoices: () => undefined,
   nodeWatchdogs: () => undefined,
   reboots: async () => failure('no-such-node', 'No Proxmox cluster is configured.'),

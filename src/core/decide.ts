@@ -1,7 +1,9 @@
 import { updateBuiltInAlerts } from './alerts/own/update-alerts.ts'
+import { recordWitnesses } from './evidence/guest-replies.ts'
 import {
   discardEvidenceAfterStall,
   filterFreshEvidence,
+  groupEvidence,
   observeRound,
   recordExtraProbeResults,
 } from './evidence/observe.ts'
@@ -77,14 +79,14 @@ export function recordInput(draft: Draft, input: Input): void {
     case 'configured':
       return applyNewConfiguration(draft, input.readdressedHosts ?? [])
     case 'round': {
-      const evidenceByHost = Map.groupBy(filterFreshEvidence(draft, input.evidence), ({ host }) => host)
-      observeRound(draft, input.round, evidenceByHost)
-      return applyProbesToOperations(draft, evidenceByHost)
+      const { byHost, fromGuests } = groupEvidence(filterFreshEvidence(draft, input.evidence))
+      observeRound(draft, input.round, byHost, fromGuests)
+      return applyProbesToOperations(draft, byHost, fromGuests)
     }
     case 'probed': {
-      const byHost = Map.groupBy(filterFreshEvidence(draft, input.evidence), ({ host }) => host)
-      recordExtraProbeResults(draft, byHost)
-      return applyProbesToOperations(draft, byHost)
+      const { byHost, fromGuests } = groupEvidence(filterFreshEvidence(draft, input.evidence))
+      recordExtraProbeResults(draft, byHost, fromGuests)
+      return applyProbesToOperations(draft, byHost, fromGuests)
     }
     case 'device-read':
       return observeDevice(draft, input)
@@ -115,6 +117,8 @@ export function recordInput(draft: Draft, input: Input): void {
     case 'macs-read':
       for (const { host, macs } of input.hosts) recordMacAddresses(draft, host, macs)
       return
+    case 'witnesses-found':
+      return recordWitnesses(draft, input)
     case 'rescue-read':
       return draft.updateHostRecord(input.host, { lacksNetworkRescue: input.isMissing || undefined })
     case 'service-changes':

@@ -85,7 +85,12 @@ export class RoundProber implements HostProber {
   ): Promise<Evidence[]> {
     const sentAt = this.#clock.now()
     // Convert to real time, because probes do not follow the simulator's accelerated clock.
-    const results = await this.#runProbe(kind, probeTargets, deadlineMs / this.#clock.pace, signal)
+    const results = await runProbeWithDeadline(
+      this.#probes[kind] as Probe,
+      probeTargets,
+      deadlineMs / this.#clock.pace,
+      signal,
+    )
     const receivedAt = this.#clock.now()
     return targets.map(({ owner: host, stat }, index): Evidence => {
       const result = results[index] as ProbeResult
@@ -106,43 +111,53 @@ export class RoundProber implements HostProber {
       return noSuchName === true ? { ...evidence, noSuchName } : evidence
     })
   }
+}
 
-  /**
-   * Runs all probes of one kind. If the implementation throws or misses its deadline, the probe is reported as broken
-   * for every target. Enforcing the deadline keeps a hung probe from delaying the other kinds.
-   */
-  async #runProbe(
-    kind: string,
-    targets: readonly ProbeTarget[],
-    deadlineMs: number,
-    signal: AbortSignal,
-  ): Promise<readonly ProbeResult[]> {
-    const deadlineAbort = new AbortController()
-    const abort = () => deadlineAbort.abort()
-    let graceTimer: NodeJS.Timeout | undefined
-    const graceExpired = new Promise<ProbeResult[]>((resolve) => {
-      const startGraceTimer = () => {
-        graceTimer = setTimeout(resolve, DEADLINE_GRACE_MS, [])
-      }
-      deadlineAbort.signal.addEventListener('abort', startGraceTimer, { once: true })
-    })
-    // Add and remove the listener explicitly, because `AbortSignal.any` would leak memory on a signal that lives as
-    // long as the process.
-    signal.addEventListener('abort', abort, { once: true })
-    if (signal.aborted) abort()
-    const timer = setTimeout(abort, deadlineMs + DEADLINE_GRACE_MS)
-    try {
-      const probe = this.#probes[kind] as Probe
-      const results = await Promise.race([probe.round(targets, deadlineMs, deadlineAbort.signal), graceExpired])
-      return sortByTargetOrder(targets, results)
-    } catch (error) {
-      const detail = `the probe failed: ${error instanceof Error ? error.message : String(error)}`
-      return targets.map(({ id }) => ({ ...probeErrorResult(id), detail }))
-    } finally {
-      clearTimeout(timer)
-      clearTimeout(graceTimer)
-      signal.removeEventListener('abort', abort)
+/**
+ * Runs all probes of one kind. If the implementation throws or misses its deadline, the probe is reported as broken
+ * for every target. Enforcing the deadline keeps a hung probe from delaying the other kinds.
+ */
+export async function runProbeWithDeadline(
+  probe: Probe | Promise<Probe>,
+  targets: readonly ProbeTarget[],
+  deadlineMs: number,
+  signal: AbortSignal,
+): Promise<readonly ProbeResult[]> {
+  const deadlineAbort = new AbortController()
+  const abort = () => deadlineAbort.abort()
+  let graceTimer: NodeJS.Timeout | undefined
+  const graceExpired = new Promise<ProbeResult[]>((resolve) => {
+    const startGraceTimer = () => {
+      graceTimer = setTimeout(resolve, DEADLINE_GRACE_MS, [])
     }
+    deadlineAbort.signal.addEventListener('abort', startGraceTimer, { once: true })
+  })
+  // Add and remove the listener explicitly, because `AbortSignal.any` would leak memory on a signal that lives as
+  // long as the process.
+  signal.addEventListener('abort', abort, { once: true })
+  if (signal.aborted) abort()
+  const timer = setTimeout(abort, deadlineMs + DEADLINE_GRACE_MS)
+  try {
+    const ready = probe instanceof Promise ? await probe : probe
+    const results = await Promise.race([ready.round(targets, deadlineMs, deadlineAbort.signal), graceExpired])
+    return sortByTargetOrder(targets, results)
+  } catch (error) {
+    const detail = `the probe failed: ${error instanceof Error ? error.message : String(error)}`
+    return targets.map(({ id }) => ({ ...probeErrorResult(id), detail }))
+  } finally {
+    clearTimeout(timer)
+    clearTimeout(graceTimer)
+    signal.removeEventListener('abort', abort)
+  }
+}
+
+/** Returns a prober that runs the rounds of several at the same time. */
+export function combineProbers(...probers: readonly HostProber[]): HostProber {
+  return {
+    async runRound(...round) {
+      const evidence = await Promise.all(probers.map((prober) => prober.runRound(...round)))
+      return ([] as Evidence[]).concat(...evidence)
+    },
   }
 }
 

@@ -72,6 +72,13 @@ const hostRowSchema = z.looseObject({
   seenRunning: z
     .looseObject({ bootId: z.string(), lost: z.looseObject({ at: timestampSchema }).optional() })
     .optional(),
+  witnesses: z
+    .looseObject({
+      node: z.string(),
+      list: z.array(z.looseObject({ guest: z.string(), title: z.string(), address: z.string() })).readonly(),
+      confirmedAt: timestampSchema,
+    })
+    .optional(),
   mappingSuspect: timestampedMessageSchema.optional(),
   mappingVerifiedAt: timestampSchema.optional(),
   provenOutlets: z.array(z.string()).readonly().optional(),

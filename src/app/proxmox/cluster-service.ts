@@ -41,6 +41,7 @@ import type { GuestOrders, GuestRemedies } from '../../ports/guest-orders.ts'
 import type { GuestWatchdogs } from '../../ports/guest-watchdog.ts'
 import type { NodeKey } from '../../ports/journal-tails.ts'
 import type { NodeWatchdogs } from '../../ports/node-watchdog.ts'
+import type { HostProber } from '../../ports/probe.ts'
 import type { RebootListResult } from '../../ports/reboots.ts'
 import { BackupServerClients } from './backup-servers.ts'
 import type { ClusterClients } from './clients.ts'
@@ -158,6 +159,10 @@ export class ClusterService {
 
   nodeWatchdogs(): NodeWatchdogs | undefined {
     return this.#clusters.length === 0 ? undefined : this.#nodeWatchdogs.disarmService
+  }
+
+  witnessProber(): HostProber | undefined {
+    return this.#guests.witnesses
   }
 
   guestRemedies(): GuestRemedies | undefined {

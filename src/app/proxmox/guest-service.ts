@@ -12,6 +12,7 @@ import { isStallExplainedBySite } from '../../core/guests/hang-report.ts'
 import { findGlobalResetBlocker } from '../../core/guests/recover.ts'
 import { isPossiblyBeingPatched } from '../../core/patching/inventory.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
+import type { Witness } from '../../core/state/features/witnesses.ts'
 import { memoizeByIdentity } from '../../core/state/memoize.ts'
 import { http } from '../../drivers/probes/http.ts'
 import { https } from '../../drivers/probes/https.ts'
@@ -25,6 +26,7 @@ import { GuestMonitor } from '../../engine/guests/monitor.ts'
 import { GuestOrderService } from '../../engine/guests/orders.ts'
 import { findHostForGuest, GuestProbes } from '../../engine/guests/probes.ts'
 import { GuestRemedyService } from '../../engine/guests/remedies.ts'
+import { WitnessProber } from '../../engine/guests/witnesses/prober.ts'
 import { askNameServer } from '../../io/dns/system.ts'
 import { startPages } from '../../io/http-client/start-page.ts'
 import type { ApplicationChoices } from '../../ports/applications.ts'
@@ -32,7 +34,7 @@ import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { GuestOrderRequest } from '../../ports/guest-orders.ts'
 import { listLocalAddresses } from '../configuration/machine-facts.ts'
 import { isLeaderRecording, listReservedAddresses, readAnnouncement } from './application-inputs.ts'
-import type { ClusterServiceDeps } from './deps.ts'
+import type { ClusterServiceDeps, GuestAccess } from './deps.ts'
 
 type GuestServiceDeps = Pick<
   ClusterServiceDeps,
@@ -63,6 +65,7 @@ export class GuestService {
   readonly commands = new GuestCommands(() => this.#monitors())
   readonly orders: GuestOrderService
   readonly remedies: GuestRemedyService
+  readonly witnesses: WitnessProber
   readonly #deps: GuestServiceDeps
   readonly #runningMonitors = new Map<ClusterWatch, RunningMonitor>()
   readonly #probes: GuestProbes
@@ -119,6 +122,14 @@ export class GuestService {
       toHoldTarget: this.toHoldTarget,
     })
     this.remedies = new GuestRemedyService(this.orders, (cluster) => this.getMonitor(cluster))
+    const { guestAccess } = deps
+    this.witnesses = new WitnessProber({
+      clock: deps.clock,
+      drivers: { icmp, http, https },
+      state: deps.state,
+      getCluster: (cluster) => this.getMonitor(cluster)?.deps,
+      forward: guestAccess && ((witness) => forwardWitness(witness, guestAccess)),
+    })
     this.#probes = new GuestProbes({
       icmp,
       ownAddresses: listLocalAddresses,
@@ -167,7 +178,12 @@ export class GuestService {
 
   async stop(): Promise<void> {
     await Promise.all([...this.#runningMonitors.values()].map(({ stop }) => stop()))
-    await Promise.all([this.commands.waitForHangTests(), this.#probes.close(), this.#applicationProbes.close()])
+    await Promise.all([
+      this.commands.waitForHangTests(),
+      this.#probes.close(),
+      this.#applicationProbes.close(),
+      this.witnesses.close(),
+    ])
   }
 
   #findGuest({
@@ -264,4 +280,10 @@ export class GuestService {
     }
     return { ok: true, targets } as const
   }
+}
+
+function forwardWitness(witness: Witness, guestAccess: GuestAccess): Witness | undefined {
+  const { address, web } = witness
+  const target = web && guestAccess.forward({ ...web, host: address })
+  return web && target && { ...witness, address: target.host, web: { ...web, port: target.port } }
 }

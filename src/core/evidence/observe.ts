@@ -9,13 +9,20 @@ import { findBootStart } from '../power/presence/record.ts'
 import { findNewClockStep } from '../queries/clock-step.ts'
 import { activePowerOutage } from '../queries/supply.ts'
 import type { Draft } from '../state/draft.ts'
-import type { Evidence, EvidenceByHost, Verdict } from '../state/features/evidence.ts'
+import type { Evidence, EvidenceByHost, GuestEvidenceByHost, Verdict } from '../state/features/evidence.ts'
 import { getClusterFeeds, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import type { LiveHostState, State } from '../state/types.ts'
 import { elapsedMs, type Instant, isReached } from '../time.ts'
 import { classifyRound, type RoundResult } from './classify-round.ts'
+import {
+  describeGuestReply,
+  followGuestReply,
+  isWedgedBehindGuests,
+  renewWitnesses,
+  toGuestReply,
+} from './guest-replies.ts'
 import { findFailedReferenceCarrier, isRoutingInDoubt, REFERENCE_PREFIX } from './own-network.ts'
 
 /** The maximum time that a cluster is expected to take to report that a node has joined or left. */
@@ -68,24 +75,44 @@ export function filterFreshEvidence(draft: Draft, evidence: readonly Evidence[])
   return evidence.every(isFresh) ? evidence : evidence.filter(isFresh)
 }
 
+/** Groups probe results by host. Those of a host's guests are kept apart, because they say nothing about its address. */
+export function groupEvidence(evidence: readonly Evidence[]): {
+  byHost: EvidenceByHost
+  fromGuests: GuestEvidenceByHost
+} {
+  const fromGuests = new Map<string, Evidence>()
+  for (const result of evidence) if (result.guests !== undefined) fromGuests.set(result.host, result)
+  const own = fromGuests.size === 0 ? evidence : evidence.filter(({ guests }) => guests === undefined)
+  return { byHost: Map.groupBy(own, ({ host }) => host), fromGuests }
+}
+
 /** Records one probe round: which hosts respond, and whether the watchdog's own network works. */
-export function observeRound(draft: Draft, roundNumber: number, byHost: EvidenceByHost): void {
+export function observeRound(
+  draft: Draft,
+  roundNumber: number,
+  byHost: EvidenceByHost,
+  fromGuests?: GuestEvidenceByHost,
+): void {
   // Report broken probes first, so that their events appear before the host and network events that they cause.
   observeBrokenProbes(draft, byHost)
   observeReferences(draft, roundNumber, byHost)
-  for (const host of draft.state.policy.hosts) observeHost(draft, host, byHost.get(host.name) ?? [])
+  for (const host of draft.state.policy.hosts)
+    observeHost(draft, host, byHost.get(host.name) ?? [], fromGuests?.get(host.name))
 }
 
 /**
  * Records the results of probes that ran outside the regular probe rounds. A reply updates the host's last reply time
  * immediately. Failures are ignored, because only regular rounds count toward the failure threshold.
  */
-export function recordExtraProbeResults(draft: Draft, byHost: EvidenceByHost): void {
+export function recordExtraProbeResults(draft: Draft, byHost: EvidenceByHost, fromGuests: GuestEvidenceByHost): void {
   for (const [name, results] of byHost) {
     const host = getPolicyIndex(draft.state.policy).host(name)
     if (host === undefined) continue
     const before = getLiveHostState(draft, name)
-    draft.put('liveHosts', name, { ...before, ...lastReplyTimes(results, before) })
+    const ofGuests = fromGuests.get(name)
+    const isSilent = before.failures > 0 && results.every(({ says, proves }) => says !== 'life' || proves === 'none')
+    const guestReply = isSilent ? (toGuestReply(ofGuests) ?? before.guestReply) : undefined
+    draft.put('liveHosts', name, { ...before, ...lastReplyTimes(withGuests(results, ofGuests), before), guestReply })
   }
 }
 
@@ -106,7 +133,11 @@ export function initialLiveHostState(host: string, now: Instant): LiveHostState 
   }
 }
 
-function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[]): void {
+export function withGuests(results: readonly Evidence[], ofGuests: Evidence | undefined): readonly Evidence[] {
+  return ofGuests === undefined ? results : [...results, ofGuests]
+}
+
+function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[], ofGuests?: Evidence): void {
   const before = getLiveHostState(draft, host.name)
   recordProxmoxAnswer(draft, host, results)
   const roundResult = classifyRound({ channels: listEffectiveProbes(draft.state, host) }, results)
@@ -119,10 +150,15 @@ function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[
     ? (before.contradictedSince ?? draft.now)
     : undefined
   const probeVerdict = computeVerdict(before.verdict, roundResult, failures >= threshold, wedgedRounds >= threshold)
-  const verdict = probeVerdict === 'down' && hasPeerConflictTimedOut(draft, contradictedSince) ? 'wedged' : probeVerdict
+  const guestReply = failures > 0 ? followGuestReply(before.guestReply, ofGuests, threshold) : undefined
+  if (guestReply?.missedRounds === 0) renewWitnesses(draft, host.name)
+  const showsLife =
+    hasPeerConflictTimedOut(draft, contradictedSince) ||
+    (guestReply !== undefined && isWedgedBehindGuests(draft.state, host, before, draft.now))
+  const verdict = probeVerdict === 'down' && showsLife ? 'wedged' : probeVerdict
   const latest: Record<string, Evidence> = {}
   for (const result of results) latest[result.channel] = result
-  const { lastLifeAt, lastUserlandLifeAt } = lastReplyTimes(results, before)
+  const { lastLifeAt, lastUserlandLifeAt } = lastReplyTimes(withGuests(results, ofGuests), before)
   // Naming every field is much faster than spreading `before`, and the compiler checks that none is missing.
   const after: LiveHostState & Record<keyof LiveHostState, unknown> = {
     host: before.host,
@@ -135,6 +171,7 @@ function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[
     wedgedRounds,
     unknownRounds,
     contradictedSince,
+    guestReply,
     bootingSince,
     silentAfter: failures === 1 ? before.lastLifeAt : before.silentAfter,
     kernelBackAt: roundResult === 'kernel-only' && before.failures > 0 ? draft.now : before.kernelBackAt,
@@ -229,12 +266,15 @@ function reportHostChanges(
       severity: 'info',
     })
   } else if (after.verdict === 'down') {
-    const condition = runsWatchdog(draft.state, host.name) === 'yes' ? 'not responding' : 'down'
+    const condition = after.guestReply || runsWatchdog(draft.state, host.name) === 'yes' ? 'not responding' : 'down'
     draft.report(
       'host-down',
       `${host.name} is ${condition}: no reply to ${formatCount(after.failures, 'check')} (${describeEvidence(results)}).`,
       eventFields,
     )
+  } else if (after.verdict === 'wedged' && after.guestReply !== undefined) {
+    const sentence = `${host.name} is wedged: it ${describeGuestReply(after.guestReply)} (${describeEvidence(results)}).`
+    draft.report('host-wedged', sentence, { ...eventFields, facts: { hasGuestReply: true } })
   } else if (after.verdict === 'wedged') {
     const reason =
       after.contradictedSince === undefined

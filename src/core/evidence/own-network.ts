@@ -73,6 +73,14 @@ function cyclesWedged(state: State, host: HostPolicy): boolean {
   return host.onWedged === 'cycle' && hasUserlandProbe(state, host)
 }
 
+/** Checks that failed while the gateway was down say nothing about a host behind it, so they have to be repeated. */
+export function isRouteToHostInDoubt(state: State, host: HostPolicy, now: Instant): boolean {
+  const { routingInDoubtAt } = getRoundState(state)
+  const { failureThreshold, intervalMs } = state.policy
+  const isInDoubt = routingInDoubtAt !== undefined && elapsedMs(routingInDoubtAt, now) < failureThreshold * intervalMs
+  return isInDoubt && findHostSubnet(getDependencies(state), host) === ROUTED
+}
+
 /**
  * Reports whether this round leaves open that the gateway has stopped routing: it runs on one of the hosts or has failed
  * its probe, and neither it nor anything behind it has replied.

@@ -1,13 +1,13 @@
 import { hasUserlandProbe } from '../cluster/expected-services.ts'
-import { findHostSubnet, getDependencies } from '../dependencies/queries.ts'
-import { ROUTED } from '../dependencies/subnets.ts'
-import { isLostBesideCarrier } from '../evidence/own-network.ts'
+import { describeGuestReply } from '../evidence/guest-replies.ts'
+import { isLostBesideCarrier, isRouteToHostInDoubt } from '../evidence/own-network.ts'
 import { formatDurationText, formatList } from '../format.ts'
 import { findPowerRestoration } from '../power/presence/presence.ts'
 import { findSlowBootMs } from '../queries/boot-time.ts'
 import { getSelfResetWaitMs } from '../queries/hardware-timer.ts'
 import { getRescueWaitMs } from '../queries/network-rescue.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
+import { AUTOMATIC_PURPOSES } from '../state/features/power.ts'
 import { getRoundState } from '../state/initial.ts'
 import { elapsedMs, type Instant } from '../time.ts'
 import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
@@ -15,6 +15,7 @@ import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 /** Guards based on the host's probe results and on the state of the watchdog's own network. */
 export const livenessGuards: readonly Guard[] = [
   { code: 'host-alive', purposes: ['recovery', 'ups'], check: checkHostAlive },
+  { code: 'host-alive', purposes: AUTOMATIC_PURPOSES, check: checkGuestsRespond },
   { code: 'evidence-missing', purposes: ['recovery', 'update'], check: checkFailureConfirmed },
   { code: 'wedged', purposes: RECOVERY_ONLY, check: checkWedgedHostPolicy },
   { code: 'self-isolated', purposes: ['recovery', 'update'], check: checkWatchdogConnectivity },
@@ -27,12 +28,18 @@ export const livenessGuards: readonly Guard[] = [
 ]
 
 function checkHostAlive({ state, now, host, liveHostState }: GuardContext): string | undefined {
-  const lastReplyAt = getLastReplyTime(state, host, liveHostState)
+  const { guestReply, silentAfter } = liveHostState ?? {}
+  const lastReplyAt = guestReply === undefined ? getLastReplyTime(state, host, liveHostState) : silentAfter
   if (lastReplyAt === undefined) return undefined
   const { intervalMs, failureThreshold } = state.policy
   const ms = elapsedMs(lastReplyAt, now)
   if (ms > (failureThreshold - 0.5) * intervalMs) return undefined
   return `${host.name} responded ${formatDurationText(ms)} ago.`
+}
+
+function checkGuestsRespond({ host, liveHostState }: GuardContext): string | undefined {
+  const reply = liveHostState?.guestReply
+  return reply === undefined || host.onWedged === 'cycle' ? undefined : `${host.name} ${describeGuestReply(reply)}.`
 }
 
 function getLastReplyTime(
@@ -64,18 +71,15 @@ function checkFailureConfirmed({ state, now, host, liveHostState }: GuardContext
 
 function checkWedgedHostPolicy({ host, liveHostState }: GuardContext): string | undefined {
   if (liveHostState?.verdict !== 'wedged' || host.onWedged === 'cycle') return undefined
-  return `${host.name} is wedged: its kernel still responds. To power-cycle hosts in this state, set onWedged: cycle.`
+  const sign = liveHostState.guestReply === undefined ? 'its kernel still responds' : 'its guests still run'
+  return `${host.name} is wedged: ${sign}. To power-cycle hosts in this state, set onWedged: cycle.`
 }
 
 function checkWatchdogConnectivity({ state, now, host }: GuardContext): string | undefined {
-  const { referencesAnswer, isolatedSince, brokenProbes, failedReferenceCarrier, routingInDoubtAt } =
-    getRoundState(state)
+  const { referencesAnswer, isolatedSince, brokenProbes, failedReferenceCarrier } = getRoundState(state)
   if (failedReferenceCarrier === host.name || isLostBesideCarrier(state, host, now)) return undefined
   if (referencesAnswer === true) {
-    // Checks that failed while the gateway was down say nothing about a host behind it, so they have to be repeated.
-    const { failureThreshold, intervalMs } = state.policy
-    const isInDoubt = routingInDoubtAt !== undefined && elapsedMs(routingInDoubtAt, now) < failureThreshold * intervalMs
-    if (!isInDoubt || findHostSubnet(getDependencies(state), host) !== ROUTED) return undefined
+    if (!isRouteToHostInDoubt(state, host, now)) return undefined
     return `${host.name} is in another subnet, and the gateway has not been shown to work. If it does, add it to the reference targets.`
   }
   if (

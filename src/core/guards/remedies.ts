@@ -121,20 +121,25 @@ export function isOwnHostOutOfReach(state: State, host: string): boolean {
 /** Returns the advice for the watchdog's own host if it cannot be reached. A restart would stop its guests for nothing. */
 export function adviseOnOwnHost(state: State, host: string): string | undefined {
   if (!isOwnHostOutOfReach(state, host)) return undefined
+  return `${host} is running, because the watchdog runs on it. ${adviseOnAddress(state, host)}`
+}
+
+function adviseOnAddress(state: State, host: string): string {
   const { address } = getPolicyIndex(state.policy).host(host) ?? {}
   const { variables } = state.policy
   const correction = isSetByVariable(variables, 'HOSTS')
     ? 'If it has a new address, correct HOSTS.'
     : wordForVariables('If it has a new address, run proxmox-watchdog setup proxmox.', variables)
   const next = state.liveHosts[host]?.wedgedRounds ? 'If they are in order, check pveproxy at its console.' : correction
-  return `${host} is running, because the watchdog runs on it. Check its address (${address}), the network and the firewall. ${next}`
+  return `Check its address (${address}), the network and the firewall. ${next}`
 }
 
 /** Tells a person what to do about a dead host whose recovery these guards block. */
 export function adviseOnGuards(state: State, host: string, codes: readonly GuardCode[]): Advice {
   const ownHostAdvice = adviseOnOwnHost(state, host)
   if (ownHostAdvice !== undefined) return { text: ownHostAdvice }
-  const { wedgedRounds = 0, refusals = [] } = state.liveHosts[host] ?? {}
+  const { wedgedRounds = 0, refusals = [], guestReply } = state.liveHosts[host] ?? {}
+  if (guestReply !== undefined && !codes.includes('cycle-limit')) return { text: adviseOnAddress(state, host) }
   const mayLackPveproxy = isSeenByPeers(refusals) || (codes.includes('wedged') && isProbedAtPveproxy(state, host))
   if (wedgedRounds > 0 && mayLackPveproxy && !codes.includes('cycle-limit')) return adviseOnWedgedNode(host, refusals)
   const remedy = Object.entries(REMEDIES).find(([code]) => codes.includes(code as GuardCode))?.[1]
@@ -148,18 +153,20 @@ export function adviseOnLockout(state: State, host: string): Advice {
 /** Joins the guards' clauses, which complete "The host will not be power-cycled because ...". */
 export function formatReasons(state: State, host: string, codes: readonly GuardCode[]): string {
   const policy = getPolicyIndex(state.policy).host(host)
+  const hasGuestReply = state.liveHosts[host]?.guestReply !== undefined
   const clauses = codes.map((code) => {
+    if (hasGuestReply && (code === 'host-alive' || code === 'wedged')) return 'its guests are running'
     if (code === 'power-device-unreachable' && policy && findHubLostInCut(state, policy))
       return 'its power device runs on it and could not turn it on again'
     const presence = code === 'shut-down' ? findPresence(state, host) : undefined
     return (presence && describeDoubt(presence)) ?? GUARD_REASON_CLAUSES[code]
   })
-  return formatList(clauses)
+  return formatList([...new Set(clauses)])
 }
 
 /** Gives the reasons and the remedy. Unlike the guards' own messages, the text has no countdown that could go stale. */
 export function adviseOnBlockedHost(state: State, host: string, codes: readonly GuardCode[]): Advice {
-  if (codes.includes('host-alive') && !codes.includes('wedged'))
+  if (codes.includes('host-alive') && !codes.includes('wedged') && state.liveHosts[host]?.guestReply === undefined)
     return { text: 'It has begun to respond again. Check its console if it is not up soon.' }
   const ownHostAdvice = adviseOnOwnHost(state, host)
   if (ownHostAdvice !== undefined) return { text: ownHostAdvice }

@@ -3,7 +3,7 @@ import { describeEvidence } from '../evidence/observe.ts'
 import { findHostPolicy } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Evidence } from '../state/features/evidence.ts'
-import { OFF_COMMAND_SEND_DEADLINE_MS, type PowerOperation } from '../state/features/power.ts'
+import { AUTOMATIC_PURPOSES, OFF_COMMAND_SEND_DEADLINE_MS, type PowerOperation } from '../state/features/power.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../time.ts'
 import { autoOnTimerSeconds, issueCommand, updateOperation } from './command.ts'
@@ -157,14 +157,16 @@ function lastReceivedAt(results: readonly Evidence[]): Instant {
  *
  * A hung host may still reply to pings, because the kernel handles them. Such replies are ignored if `onWedged` is
  * `cycle` and the host has a userland probe. Power operations for a host update always use the `cycle` behaviour,
- * because a host that hangs during a reboot often still replies to pings.
+ * because a host that hangs during a reboot often still replies to pings. A guest's reply stops every automatic
+ * cut, unless `onWedged` is `cycle`.
  */
 function provesAlive(
   { state }: Draft,
   { purpose }: PowerOperation,
   host: HostPolicy,
-  { says, proves }: Evidence,
+  { says, proves, guests }: Evidence,
 ): boolean {
+  if (guests !== undefined) return says === 'life' && host.onWedged !== 'cycle' && AUTOMATIC_PURPOSES.includes(purpose)
   const cyclesWhenWedged = host.onWedged === 'cycle' || purpose === 'update'
   const userlandOnly = cyclesWhenWedged && hasUserlandProbe(state, host)
   return says === 'life' && (userlandOnly ? proves === 'userland' : proves !== 'none')

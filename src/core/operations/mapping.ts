@@ -1,7 +1,8 @@
+import { withGuests } from '../evidence/observe.ts'
 import { findHostPolicy } from '../power/arbiter.ts'
 import { markMappingSuspect } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
-import type { Evidence, EvidenceByHost } from '../state/features/evidence.ts'
+import type { Evidence, EvidenceByHost, GuestEvidenceByHost } from '../state/features/evidence.ts'
 import { formatOutletList, isRecoveryTestPowerCut, type PowerOperation } from '../state/features/power.ts'
 import { getClusterFeeds } from '../state/initial.ts'
 import { listOperations } from '../state/rows.ts'
@@ -23,11 +24,16 @@ export const OTHER_HOST_FAILURE_WINDOW_MS = 60_000
  * Applies fresh probe results to the running power operations. Before a power cut, the results are used to check
  * whether the host is still down. After the power cut, they show whether the correct host lost power.
  */
-export function applyProbesToOperations(draft: Draft, evidenceByHost: EvidenceByHost): void {
+export function applyProbesToOperations(
+  draft: Draft,
+  evidenceByHost: EvidenceByHost,
+  fromGuests: GuestEvidenceByHost,
+): void {
   for (const { id } of listOperations(draft.state.operations)) {
     const operation = draft.state.operations[id] as PowerOperation
+    const results = evidenceByHost.get(operation.target)
     if (operation.phase !== 'all-on' && operation.phase !== 'stuck')
-      applyProbeResults(draft, operation, evidenceByHost.get(operation.target))
+      applyProbeResults(draft, operation, results && withGuests(results, fromGuests.get(operation.target)))
     const current = draft.state.operations[id] as PowerOperation
     if (current.phase === 'holding' && current.kind === 'cycle' && current.aborted === undefined) {
       checkMapping(draft, current, evidenceByHost)

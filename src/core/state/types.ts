@@ -30,6 +30,7 @@ import type { UpdateObservation } from './features/update-observation.ts'
 import type { UpdateAction, UpdateOrder, UpdateRun } from './features/updates.ts'
 import type { LiveUpsState, MeasuredDurations, PowerOutage, StoredUpsState } from './features/ups.ts'
 import type { PowerPlanCluster, UpsReading } from './features/ups-observation.ts'
+import type { GuestReply, NodeWitnesses, Witness } from './features/witnesses.ts'
 import type { Policy } from './policy.ts'
 
 /** The part of a host's state that is persisted across watchdog restarts. */
@@ -77,6 +78,7 @@ export type HostRecord = {
   readonly starts?: { readonly [After in OffCause]?: StartResult }
   readonly macs?: MacAddresses
   readonly seenRunning?: SeenRunning
+  readonly witnesses?: NodeWitnesses
   /** The address at which the host has answered on port 8006. It says nothing about a host that has another one now. */
   readonly proxmoxPortAddress?: string
   /**
@@ -285,9 +287,11 @@ export type LiveHostState = {
    * The time since which the host has been failing its probes even though other nodes report it as a cluster member.
    */
   readonly contradictedSince?: Instant
+  /** Set while the host is silent, but one of its guests responds. */
+  readonly guestReply?: GuestReply
   /**
-   * The send time of the last successful probe. `lastUserlandLifeAt` is the send time of the last probe that the host's
-   * userland replied to.
+   * The send time of the last successful probe, also of one of its guests. `lastUserlandLifeAt` is the send time of the
+   * last probe that the host's userland replied to.
    */
   readonly lastLifeAt?: Instant
   readonly lastUserlandLifeAt?: Instant
@@ -557,6 +561,8 @@ export type EventFacts = {
   readonly isOrdered?: true
   /** Set if the guest that is being reset has failed for the third time within a day. */
   readonly isRepeated?: true
+  /** Set if a host is wedged because only its guests respond. */
+  readonly hasGuestReply?: true
   /** Why the guest had to be brought back. */
   readonly loss?: LossCause
   /** Why power was cut, unless it was to recover a host that had failed. */
@@ -632,6 +638,12 @@ export type Input =
   | { readonly kind: 'services-failed'; readonly cluster: string; readonly services: readonly FailedService[] }
   | { readonly kind: 'update-order'; readonly order: UpdateOrder }
   | { readonly kind: 'macs-read'; readonly hosts: readonly { readonly host: string; readonly macs: MacAddresses }[] }
+  | {
+      readonly kind: 'witnesses-found'
+      readonly host: string
+      readonly node: string
+      readonly list: readonly Witness[]
+    }
   | { readonly kind: 'rescue-read'; readonly host: string; readonly isMissing: boolean }
   | { readonly kind: 'timer-read'; readonly host: string; readonly timer: HardwareTimer }
   /**

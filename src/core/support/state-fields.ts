@@ -65,6 +65,7 @@ const UPS_HOST = {
   ...keys('host', 'units', 'mac'),
 }
 const MAC_ADDRESSES = { ...keep('hasWoken', 'hasFailed'), ...keys('learned', 'proxmox'), address: 'name' } as const
+const WITNESS = { ...keys('guest'), ...text('title'), address: 'omit', web: 'omit' } as const
 const START_RESULT = keep('at', 'startedBy', 'failed')
 const ATTEMPT = {
   ...keep('attempts', 'askedAt', 'lostAt', 'taken', 'nextAt'),
@@ -113,7 +114,7 @@ export const ACTION_KEY = {
 }
 
 export const EVENT_FACTS: Rule<EventFacts> = {
-  ...keep('plannedAs', 'mode', 'loss', 'isOrdered', 'isRepeated'),
+  ...keep('plannedAs', 'mode', 'loss', 'isOrdered', 'isRepeated', 'hasGuestReply'),
   ...codes('action'),
   ...keys('guest', 'ups'),
   ...text('basis'),
@@ -127,6 +128,7 @@ const EVIDENCE: Rule<Evidence> = {
   ...text('detail'),
   vantage: codeIf(/^here$/),
   channel: PROBE,
+  guests: text('replied'),
 }
 
 const OUTLET_READING: Rule<TimedOutletReading> = {
@@ -260,6 +262,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
       'mappingVerifiedAt',
     ),
     ...keep('lacksNetworkRescue'),
+    witnesses: { ...keep('confirmedAt'), ...keys('node'), list: WITNESS },
     ...keys('host', 'provenOutlets', 'loadTestedMapping'),
     ...text('mappingDoubt'),
     outage: {
@@ -552,6 +555,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     ...keep('bootingSince', 'refusedSince', 'holdReported', 'isCutAnnounced'),
     ...keys('host'),
     latest: [EVIDENCE, PROBE],
+    guestReply: { ...keep('missedRounds'), ...text('title') },
     refusals: { ...HOLD, ...keep('code') },
     abandoned: { ...NOTE, ...keep('times') },
   },
@@ -737,6 +741,7 @@ export const INPUT_FIELDS: { readonly [Kind in Input['kind']]: Rule<Extract<Inpu
   'update-order': 'omit',
   'update-observation': 'omit',
   'macs-read': { ...keep('kind'), hosts: { ...keys('host'), macs: MAC_ADDRESSES } },
+  'witnesses-found': { ...keep('kind'), ...keys('host', 'node'), list: WITNESS },
   'rescue-read': { ...keep('kind', 'isMissing'), ...keys('host') },
   'timer-read': { ...keep('kind'), ...keys('host'), timer: TIMER },
   store: { ...keep('kind', 'ok'), ...text('sentence') },

@@ -191,6 +191,7 @@ function markDown(draft: Draft, host: HostPolicy): void {
     ...{ lastLifeAt, lastUserlandLifeAt: lastLifeAt, latest: Object.fromEntries(latest) },
     ...{ verdict: 'down', verdictSince: addMs(now, -getWaitMs(state, host)), failures: failureThreshold },
     healthySince: undefined,
+    guestReply: undefined,
   })
 }
 

@@ -42,6 +42,7 @@ const FIRST_PROBE_MS = 3 * MINUTE_MS
 /** With these failures, a request has certainly not reached the agent. Any other may be the fault of the VM. */
 const UNSENT_CODES: readonly VmFailure[] = ['forbidden', 'unauthorized', 'unreachable', 'peer-unreachable']
 
+type RoundListener = (surroundings: Surroundings) => void
 type Reply = 'life' | 'silence' | 'unprobed'
 
 /** `address` is the one that replied to the last routine ping. */
@@ -65,8 +66,8 @@ export class LifeSignWatcher {
     this.#applications = applications
   }
 
-  /** `onRound` sees the guests before any wait ends. */
-  async runRound(onRound?: (surroundings: Surroundings) => void): Promise<void> {
+  /** `onRound` sees the guests before any wait ends, and `onLearned` sees them after the routine pings. */
+  async runRound(onRound?: RoundListener, onLearned?: RoundListener): Promise<void> {
     const now = this.#deps.clock.now()
     const isRoutine = this.#routineAt === undefined || elapsedMs(this.#routineAt, now) >= ROUTINE_INTERVAL_MS
     if (!isRoutine && !this.#isAnyDue(now)) return
@@ -76,6 +77,7 @@ export class LifeSignWatcher {
     if (isRoutine) {
       this.#routineAt = now
       await this.#learn(surroundings)
+      onLearned?.(surroundings)
     }
     // The guests of a node are asked one at a time, because pvedaemon has only three workers.
     const byNode = Map.groupBy(surroundings.model.guests, ({ node }) => node)
@@ -85,6 +87,10 @@ export class LifeSignWatcher {
       }),
     )
     if (!this.#deps.signal.aborted) this.#tracker.save()
+  }
+
+  getPingedAddress(id: string): string | undefined {
+    return this.#observations.get(id)?.address
   }
 
   #isAnyDue(now: Instant): boolean {

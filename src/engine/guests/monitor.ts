@@ -27,6 +27,7 @@ import { LifeSignWatcher, SIGN_INTERVAL_MS } from './life-signs.ts'
 import { OutageRecorder } from './outages.ts'
 import { GuestRecovery } from './recovery.ts'
 import { GuestTracker } from './tracker.ts'
+import { WitnessRecorder } from './witnesses/recorder.ts'
 
 /** The maximum number of guest agents per node that are queried in one poll. */
 const MAX_AGENT_QUERIES_PER_NODE = 8
@@ -45,6 +46,7 @@ export class GuestMonitor {
   readonly outages: OutageRecorder
   readonly checker: ApplicationChecker
   readonly #signs: LifeSignWatcher
+  readonly #witnesses: WitnessRecorder
   #recovery: GuestRecovery
   #lastTurn: Promise<unknown> = Promise.resolve()
   /**
@@ -65,6 +67,7 @@ export class GuestMonitor {
     this.restarts = new ApplicationRestarts(deps, this.applications, this.checker, this.guestStates)
     this.outages = new OutageRecorder(this.guestStates, this.applications)
     this.#signs = new LifeSignWatcher(deps, this.guestStates, this.applications)
+    this.#witnesses = new WitnessRecorder(deps, this.applications, this.#signs)
     this.#recovery = new GuestRecovery(deps, this.guestStates, this.applications)
   }
 
@@ -109,7 +112,11 @@ export class GuestMonitor {
   }
 
   async #pollSigns(): Promise<void> {
-    if (this.isLeader) await this.#signs.runRound((surroundings) => this.outages.follow(surroundings))
+    if (!this.isLeader) return
+    await this.#signs.runRound(
+      (surroundings) => this.outages.follow(surroundings),
+      (surroundings) => this.#witnesses.record(surroundings),
+    )
   }
 
   get isLeader(): boolean {

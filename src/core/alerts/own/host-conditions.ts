@@ -1,5 +1,6 @@
 import type { AlertRecord, ConditionResult } from '../../alert-catalog/built-in-types.ts'
 import { MINUTE } from '../../checks/frame/check.ts'
+import { describeGuestReply } from '../../evidence/guest-replies.ts'
 import { describeEvidence } from '../../evidence/observe.ts'
 import { formatCount, formatDurationText, formatShortList } from '../../format.ts'
 import { formatAdvice } from '../../guards/advice.ts'
@@ -39,6 +40,12 @@ const healthChangedUnlessVerdict =
 const SEEN_ONLY_BY_PEERS_TEXT =
   'is not responding to probes, but the other nodes still see it as a member of the cluster'
 
+/** Says what shows that a silent host runs, in a clause that follows "it". */
+function describeIndirectSigns({ guestReply, contradictedSince }: LiveHostState): string | undefined {
+  if (guestReply !== undefined) return describeGuestReply(guestReply)
+  return contradictedSince && SEEN_ONLY_BY_PEERS_TEXT
+}
+
 export const HOST_ALERTS = {
   ProxmoxHostDown: {
     severity: 'critical',
@@ -56,7 +63,10 @@ export const HOST_ALERTS = {
       if (now?.verdict !== 'down') return 'unsure'
       return context.isDownDueToPowerOperation(host) || context.wasStoppedCleanly(host) ? 'unsure' : 'holds'
     }),
-    summary: ({ state }, host) => `${host} is ${isOwnHostOutOfReach(state, host) ? 'not responding' : 'down'}`,
+    summary({ state }, host) {
+      const isRunning = isOwnHostOutOfReach(state, host) || state.liveHosts[host]?.guestReply !== undefined
+      return `${host} is ${isRunning ? 'not responding' : 'down'}`
+    },
     canDescribe: ({ state }, host) => state.liveHosts[host]?.verdict === 'down',
     describe(context, host) {
       const { now } = getHostState(context, host)
@@ -65,8 +75,8 @@ export const HOST_ALERTS = {
     describeResolution(context, host, record) {
       const { now } = getHostState(context, host)
       if (now?.verdict === 'wedged') {
-        if (now.contradictedSince !== undefined)
-          return `${host} is now considered wedged: it ${SEEN_ONLY_BY_PEERS_TEXT}.`
+        const signs = describeIndirectSigns(now)
+        if (signs !== undefined) return `${host} is now considered wedged: it ${signs}.`
         return `${host} is now partly up: its kernel is responding again, but its services are not.`
       }
       return `${host} is responding again after ${formatDowntime(context, record)}${formatCycleCountSuffix(context.state, host)}.`
@@ -77,7 +87,7 @@ export const HOST_ALERTS = {
     stake: 'availability',
     about: 'host',
     kind: 'condition',
-    means: 'A host’s kernel responds, but its services do not.',
+    means: 'A host’s kernel or one of its guests responds, but its services do not.',
     forMs: 0,
     keepFiringMs: MINUTE,
     trigger: 'deadHost',
@@ -90,10 +100,8 @@ export const HOST_ALERTS = {
     summary: (_context, host) => `${host} is wedged`,
     describe(context, host) {
       const { now } = getHostState(context, host)
-      const symptoms =
-        now?.contradictedSince === undefined
-          ? 'Its kernel responds, but its services do not'
-          : `It ${SEEN_ONLY_BY_PEERS_TEXT}`
+      const signs = now && describeIndirectSigns(now)
+      const symptoms = signs === undefined ? 'Its kernel responds, but its services do not' : `It ${signs}`
       return `${symptoms} (${describeProbeResults(now)}). ${describeRecovery(context, host)}`.trim()
     },
     describeResolution(context, host, record) {

@@ -210,7 +210,7 @@ const OUT_OF_REACH_SIGNS: readonly SignName[] = ['seen-by-peers', 'runs-watchdog
  */
 export function findCondition(state: State, name: string): 'down' | 'not responding' | 'wedged' | undefined {
   const host = getPolicyIndex(state.policy).host(name)
-  const { verdict, bootingSince, wedgedRounds = 0 } = state.liveHosts[name] ?? {}
+  const { verdict, bootingSince, guestReply, wedgedRounds = 0 } = state.liveHosts[name] ?? {}
   if (verdict === 'wedged') return verdict
   if (host === undefined || verdict === 'up') return undefined
   const observation = observe(state, host, getRoundState(state).lastTickAt)
@@ -218,7 +218,7 @@ export function findCondition(state: State, name: string): 'down' | 'not respond
   if (verdict !== 'down') return undefined
   // The verdict stays `down` for the whole boot grace, although the host may have started its guests long ago.
   const hasBooted = bootingSince !== undefined && elapsedMs(bootingSince, observation.now) >= MAX_SERVICE_START_MS
-  return hasBooted || wedgedRounds > 0 ? 'not responding' : 'down'
+  return hasBooted || wedgedRounds > 0 || guestReply !== undefined ? 'not responding' : 'down'
 }
 
 /**
@@ -227,7 +227,8 @@ export function findCondition(state: State, name: string): 'down' | 'not respond
  */
 export function isNodeDead(state: State, { cluster, nodes }: ClusterModel, node: string): boolean {
   const host = nodeToHostName(state, cluster, node)
-  const { verdict, failures = 0 } = state.liveHosts[host] ?? {}
+  const { verdict, guestReply, failures = 0 } = state.liveHosts[host] ?? {}
+  if (guestReply !== undefined) return false
   if ((verdict === 'up' && failures === 0) || findPresence(state, host)?.evidence === 'runs-watchdog') return false
   const isOffline = nodes.some(({ name, online }) => name === node && online === false)
   return findCondition(state, host) === 'down' || (failures > 0 && isOffline)

@@ -28,8 +28,12 @@ export function isServiceRetryExpected(site: Site, host: HostPolicy, liveHost: L
   return detectionMs + elapsedMs(outage?.relapsedAt ?? outage?.startedAt ?? liveHost.verdictSince, now) < RETRY_MS
 }
 
-function findWedgedNode(site: Site, { name, cluster }: HostPolicy, { verdict, contradictedSince }: LiveHostState) {
-  if (verdict !== 'wedged' || contradictedSince !== undefined) return undefined
+function findWedgedNode(
+  site: Site,
+  { name, cluster }: HostPolicy,
+  { verdict, contradictedSince, guestReply }: LiveHostState,
+) {
+  if (verdict !== 'wedged' || contradictedSince !== undefined || guestReply !== undefined) return undefined
   const model = findClusterModel(site, cluster)
   const node = model?.nodes.find((each) => each.name === hostToNodeName(site, cluster, name))
   return model && node && { model, node }

@@ -35,6 +35,8 @@ export type GuestFate = {
   readonly isMissing: boolean
   readonly hasRecord: boolean
   readonly isMoved: boolean
+  /** Whether its node is silent, but is known to run because one of its guests responds. */
+  readonly isOnLiveNode: boolean
   /** When the guest was first seen running again. */
   readonly upMs?: number
   /** Whether the watchdog will start a guest that is down. Undefined if no failure has stopped it. */
@@ -86,6 +88,7 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
           outlook,
           context,
           isMoved,
+          isOnLiveNode: site.state.liveHosts[hostsByNode.get(guest.node) ?? '']?.guestReply !== undefined,
           upMs: run?.upMs,
         },
       ]
@@ -207,7 +210,8 @@ function describeFate(fate: GuestFate, failover?: Failover): Wording | undefined
   if (progress === 'awaited' && fate.assessment.wait !== undefined) return describeBoot(fate.assessment.wait)
   if (guest.ha?.state === 'error') return down('critical', ': HA has given up on it', ': HA has given up on them')
   if (isMoved && isHa && guest.running !== undefined) return ['warning', `HA is trying to start # on ${guest.node}`]
-  if (progress === 'unknown') return guest.running === true ? undefined : ['warning', '# may be down']
+  if (progress === 'unknown')
+    return guest.running === true || fate.isOnLiveNode ? undefined : ['warning', '# may be down']
   if (!isHa && guest.onboot === false) return down('critical', ...describeOutlook(fate))
   if (!isLeftToHa(fate)) return down('critical')
   const { trusted, ha, viewComparison } = context.model

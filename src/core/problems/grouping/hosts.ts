@@ -1,5 +1,6 @@
 import { targetDisplayName } from '../../alerts/own/condition.ts'
 import type { GuardCode } from '../../codes.ts'
+import { describeGuestReply } from '../../evidence/guest-replies.ts'
 import { describeEvidence } from '../../evidence/observe.ts'
 import { stripFinalPeriod } from '../../format.ts'
 import { type Advice, formatAdvice } from '../../guards/advice.ts'
@@ -139,6 +140,7 @@ function describeFailure(site: ProblemContext, host: HostPolicy, { liveHost, sin
     isHandled: isRepairExpected(recovery, liveHost),
     ...(recovery.kind === 'rebooting' && REBOOT_UNDER_WAY),
     ...describeRecovery(site, host, recovery),
+    ...(liveHost.guestReply && { detail: `It ${describeGuestReply(liveHost.guestReply)}.` }),
     ...(isPortClosed(site, host, liveHost) && {
       title: `${host.name} is wedged: pveproxy is not running`,
       detail: 'The port of its web interface and API is closed, so the watchdog cannot tell whether its guests work.',

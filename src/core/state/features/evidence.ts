@@ -36,6 +36,8 @@ export type Evidence = {
   readonly detail: string
   /** Whether the probe could not be sent because the host name does not resolve. */
   readonly noSuchName?: boolean
+  /** Set if the host's guests were asked, and not the host itself. `replied` names one that has responded. */
+  readonly guests?: { readonly replied?: string }
 }
 
 /** A host's health, based on its recent probe results. */
@@ -43,6 +45,9 @@ export type Verdict = 'up' | 'wedged' | 'down' | 'unknown'
 
 /** Probe results, grouped by the name of the host or reference target. */
 export type EvidenceByHost = ReadonlyMap<string, readonly Evidence[]>
+
+/** The result of asking a node's guests, by the name of its host. */
+export type GuestEvidenceByHost = ReadonlyMap<string, Evidence>
 
 /** A shutdown or reboot that a node's journal or its cluster reported. Going to sleep counts as a shutdown. */
 export type CleanStop = {
