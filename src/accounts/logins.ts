@@ -111,7 +111,10 @@ export class LoginService implements LoginManager {
   #authenticateToken(token: string): AuthenticationResult {
     const found = this.#deps.store.token(digest(token))
     if (!found.ok) return { problem: this.#reportUnreadableStore(found) }
-    if (found.value === undefined) return { problem: 'The API token is invalid or has been removed.' }
+    if (found.value === undefined) {
+      const remedy = 'Create one on the watchdog’s machine: `proxmox-watchdog tokens add NAME`.'
+      return { problem: `The API token is invalid or has been removed. ${remedy}` }
+    }
     const { name, role, expiresMs } = found.value
     if (expiresMs !== undefined && expiresMs <= this.#deps.clock.now().wallMs) {
       const expired = `The API token ${name} expired at ${new Date(expiresMs).toISOString()}.`

@@ -71,8 +71,8 @@ const COMPONENT_SCHEMAS: Readonly<Record<string, z.ZodType>> = {
 }
 
 const INTRODUCTION = `The same API is served on the HTTP port and on the Unix socket \`control.sock\` in the state directory (mode 0660).
-Anyone who can open the socket has full access. Anyone who can reach the port has read access, unless \`http.read\` is
-\`login\` or the operation says otherwise. Changes made over HTTP require an operator login or token, and the server sets
+Anyone who can open the socket has full access. On the port, other machines need a login or a token to read
+\`/api/\`, unless \`http.read\` is \`everybody\`. The metrics need one only if it is \`login\`. Changes made over HTTP require an operator login or token, and the server sets
 \`by\` to the authenticated caller. See docs/access.md.
 
 Future versions may add fields to responses. Optional fields are omitted if they have no value.`

@@ -73,7 +73,7 @@ function headerLines(): string[] {
     '# (`proxmox-watchdog outlets verify HOST`) and run for a night without false alarms, set the mode to act.',
     'mode: dry-run',
     '',
-    '# Metrics, state and alerts can be read on this port without a login. 127.0.0.1 allows only local access. Use this',
+    '# The metrics can be read on this port without a login. 127.0.0.1 allows only local access. Use this',
     '# machine’s address or 0.0.0.0 if browsers, Prometheus or other watchdogs connect from elsewhere.',
     'http: { listen: 127.0.0.1, port: 8000 }',
     '',

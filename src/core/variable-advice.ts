@@ -16,6 +16,8 @@ const VARIABLES_BY_KEY: Readonly<Record<string, string>> = {
   'rounds.failureThreshold': 'FAILURE_THRESHOLD',
   'recovery.offHold': 'BOOT_WAIT_TIME',
   'recovery.maxCyclesPerOutage': 'MAX_POWER_CYCLES',
+  'http.read': 'HTTP_READ',
+  'alerts.ring': 'ALERTS_RING',
   runsIn: 'RUNS_IN',
 }
 

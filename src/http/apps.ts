@@ -6,7 +6,7 @@ import { describeUnknownHost } from '../core/format.ts'
 import type { Daemon } from '../ports/daemon.ts'
 import { notReplicatedFailure, type PairControl } from '../ports/pair.ts'
 import type { AuthenticatedAppOptions } from './access/authenticated-app.ts'
-import { createBaseApp, lazyApp, limitBody, listGetPaths } from './base-app.ts'
+import { createBaseApp, lazyApp, limitBody } from './base-app.ts'
 import type { Metrics } from './metrics/metrics.ts'
 import { errorResponse, parseJsonBody, routeResponse, validateInput } from './responses.ts'
 import { addAlertReadRoutes, addAlertWriteRoutes } from './routes/alerts.ts'
@@ -124,6 +124,9 @@ async function readRecentEvents(daemon: Daemon) {
   }
 }
 
+/** The paths that need no login unless `http.read` is `login`. Everything under /api/ follows the page's rule. */
+const MONITORING_PATHS = ['/metrics', '/pve', '/healthz', '/readyz']
+
 /**
  * Builds the app for the TCP port. The web UI and authentication modules are loaded on demand. Unless read access
  * requires a login, metrics scrapes and health checks are served without loading the authentication module.
@@ -134,7 +137,7 @@ export function createTcpApp(deps: AppOptions & AuthenticatedAppOptions): Hono {
     (await import('./access/authenticated-app.ts')).createAuthenticatedApp(deps, readOnlyApp),
   )
   const app = createBaseApp(deps.onInternalError)
-  app.on('GET', listGetPaths(readOnlyApp), ({ req, env }) =>
+  app.on('GET', MONITORING_PATHS, ({ req, env }) =>
     deps.access.settings().read === 'login' ? authenticatedApp(req.raw, env) : readOnlyApp.fetch(req.raw, env),
   )
   app.all('*', ({ req, env }) => authenticatedApp(req.raw, env))

@@ -65,7 +65,7 @@ deepTest(
       .join(' ')
     const env = { NODE_OPTIONS, MODULE_LIST: list, STALL_FILE: stalls }
     const daemon = await site.startWatching({ program: PROGRAM_FROM_SOURCE, env })
-    for (const path of ['/metrics', '/healthz', '/api/v1/status']) await daemon.get(path)
+    for (const path of ['/metrics', '/healthz']) await daemon.get(path)
     expect(readFileSync(list, 'utf8')).not.toMatch(
       /src\/(?:accounts\/|store\/accounts|http\/(?:access|page|certificate)|api\/session)/,
     )

@@ -39,11 +39,22 @@ function listAdvice(env: Environment, text?: string): Record<string, string> {
   return Object.fromEntries(risks.map((risk) => [risk.code, describeRemedy(risk)]))
 }
 
+test('HTTP_READ and ALERTS_RING set their keys, also over a file, and a wrong value names its variable', () => {
+  const env = { ...WATCHING, HTTP_READ: 'everybody', ALERTS_RING: 'critical' }
+  for (const text of [undefined, `${FILE}http: { read: login }\nalerts: { ring: when-needed }\n`]) {
+    const { http, alerting } = load(env, text)
+    expect([http.read, alerting.alerts.ring]).toEqual(['everybody', 'critical'])
+  }
+  expect(() => load({ ...WATCHING, HTTP_READ: 'open' })).toThrow(/everybody.*HTTP_READ/)
+  expect(() => load({ ...WATCHING, ALERTS_RING: 'always' })).toThrow(/when-needed.*ALERTS_RING/)
+})
+
 test.each<[RiskCode, Environment, RegExp]>([
   ['dry-run', WATCHING, /^Set MODE=act\.$/],
   ['no-power-device', WATCHING, /^Set KASA_IP, KASA_USERNAME and KASA_PASSWORD\. .* in HOSTS/],
   ['no-proxmox', WATCHING, /^This needs a configuration file/],
   ['no-channel', WATCHING, /^This needs a configuration file/],
+  ['api-open', WATCHING, /^Set HTTP_READ=login, and give Prometheus a token from `tokens add`\.$/],
   ['no-reference', SWITCHING, /`references`.* needs a configuration file/],
   ['carrier-unknown', SWITCHING, /^Set RUNS_IN=none .*ACCEPT_SELF_CUT=true/],
   ['runs-in-unmatched', { ...SWITCHING, RUNS_IN: '105' }, /^Set RUNS_IN=none /],

@@ -17,5 +17,7 @@ data:
   FAILURE_THRESHOLD: "3"
   BOOT_WAIT_TIME: "600"
   MAX_POWER_CYCLES: "5"
+  # `everybody` shows the page and the API without a login, and `login` closes the metrics too. See docs/access.md.
+  # HTTP_READ: local
   # If you change this port, also change `containerPort` in the Deployment.
   METRICS_PORT: "8000"

@@ -61,7 +61,7 @@ proxmox:
 })
 
 it.each([
-  ['', ['Anyone who can reach port 8000 can read the API and the metrics without a login.']],
+  ['', ['Anyone who can reach port 8000 can read the metrics without a login.']],
   ['read: everybody', [expect.stringContaining('the web page, the API')]],
   ['read: login', []],
   ['listen: 127.0.0.1', []],

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { createServer, isIP } from 'node:net'
 import { listAccounts, validateCredentials } from '../../app/access/manage-accounts.ts'
 import type { Configuration } from '../../config/configuration.ts'
+import { readVariable } from '../../config/environment/variables.ts'
 import { formatList } from '../../core/format.ts'
 import { isLoopback } from '../../core/loopback.ts'
 import { SetupAbortedError } from './dialogue.ts'
@@ -12,6 +13,11 @@ import { findLoneNode } from './ssh.ts'
 const DEFAULT_USER = 'admin'
 const [LOOPBACK, ANY_ADDRESS] = ['127.0.0.1', '0.0.0.0']
 const MAX_PORTS_TRIED = 20
+const ACCESS_HINTS = {
+  login: 'login required',
+  local: 'the metrics need no login',
+  everybody: 'anyone can read without a login',
+} as const
 
 /**
  * Asks for a web UI account and whether the web UI should be reachable from the network. The account is not created
@@ -28,8 +34,11 @@ export async function setUpWebUi(session: SetupSession): Promise<void> {
   const hasLogin = session.login !== undefined || users.length > 0 || (http.proxy ?? http.openId) !== undefined
   const listenAddress = isIP(options.listen ?? '') === 0 ? undefined : dialogue.consumeOption('listen')
   const currentScope = isLoopback(http.listen) ? 'local' : 'network'
+  // A value that the owner has written stays, such as that for a wall display, so the choice must not promise more.
+  const isReadChosen =
+    draft.get(['http', 'read']) !== undefined || readVariable(session.cli.env, 'HTTP_READ') !== undefined
   const choices = [
-    { value: 'network', label: 'Every machine on my network', hint: 'login required' },
+    { value: 'network', label: 'Every machine on my network', hint: ACCESS_HINTS[isReadChosen ? http.read : 'login'] },
     { value: 'local', label: 'Only this machine' },
   ] as const
   const initialValue = session.installation.original === undefined ? 'network' : currentScope
@@ -44,24 +53,31 @@ export async function setUpWebUi(session: SetupSession): Promise<void> {
     )
     return 'network'
   }
+  const isScopeChosen = listenAddress !== undefined || dialogue.has('listen') || dialogue.canPrompt
   const scope = listenAddress ?? (await askForScope())
   const listen =
     scope === currentScope ? http.listen : scope === 'local' ? LOOPBACK : scope === 'network' ? ANY_ADDRESS : scope
   if (listen !== http.listen) draft.set(['http', 'listen'], listen)
-  if (currentScope === 'local' && !isLoopback(listen)) {
-    if (!hasLogin)
-      throw new SetupAbortedError(
-        'usage',
-        'Network access to the web page requires a login. Create one with --page-password-file.',
-      )
-    // Require a login for read access too. Otherwise, anyone on the network could read the cluster's state through the
-    // API.
-    if (draft.get(['http', 'read']) === undefined) {
-      draft.set(['http', 'read'], 'login')
-      dialogue.print('plain', `Prometheus will need a token too: ${session.command('tokens add prometheus')}`)
-    }
+  if (currentScope === 'local' && !isLoopback(listen) && !hasLogin)
+    throw new SetupAbortedError(
+      'usage',
+      'Network access to the web page requires a login. Create one with --page-password-file.',
+    )
+  if (isScopeChosen && hasLogin && !isLoopback(listen)) {
+    if (!isReadChosen) requireLogin(session)
+    else if (http.read !== 'login')
+      dialogue.print('warning', `You have set http.read to ${http.read}, and it stays: ${ACCESS_HINTS[http.read]}.`)
   }
   if (options.pagePort !== undefined) draft.set(['http', 'port'], options.pagePort)
+}
+
+/** Closes the metrics too, which name the hosts and the guests. */
+function requireLogin(session: SetupSession): void {
+  session.draft.set(['http', 'read'], 'login')
+  session.dialogue.print(
+    'plain',
+    `Prometheus will need a token too, and gets HTTP 401 without one. Create it with \`${session.command('tokens add prometheus')}\`, and add \`authorization: { credentials_file: FILE }\` to each of its jobs.`,
+  )
 }
 
 /** This is the installation that `deploy/lxc/install.sh` makes on a single node. */

@@ -114,6 +114,8 @@ class EnvironmentOverlay {
     this.#applyVariable('BOOT_WAIT_TIME', 'recovery', 'offHold', parseDurationVariable)
     this.#applyVariable('MAX_POWER_CYCLES', 'recovery', 'maxCyclesPerOutage', parseWholeNumber)
     this.#applyVariable('METRICS_PORT', 'http', 'port', parseWholeNumber)
+    this.#applyVariable('HTTP_READ', 'http', 'read', normalizeWord)
+    this.#applyVariable('ALERTS_RING', 'alerts', 'ring', normalizeWord)
     this.#applyVariable('ACCEPT_SELF_CUT', 'recovery', 'acceptSelfCut', parseBoolean)
   }
 

@@ -78,6 +78,19 @@ export const ENVIRONMENT_VARIABLES = [
     example: '8000',
   },
   {
+    name: 'HTTP_READ',
+    configKey: '`http.read`',
+    description:
+      'What other machines can read without a login. `local`: the metrics. `everybody`: also the web page and the API. `login`: nothing.',
+    example: 'login',
+  },
+  {
+    name: 'ALERTS_RING',
+    configKey: '`alerts.ring`',
+    description: 'Which problems ring. `when-needed`: those that need you. `critical`: all with a critical alert.',
+    example: 'critical',
+  },
+  {
     name: 'RUNS_IN',
     configKey: '`runsIn`',
     description: 'ID of the guest that the watchdog runs in, or `none` if that guest is on none of the hosts.',

@@ -86,8 +86,8 @@ function isLocalAddress(host: string, { ownAddresses = [] }: Pick<MachineFacts, 
 }
 
 /**
- * Returns the port or URL that exposes the read-only API to other machines without a login. Returns undefined if the
- * API requires a login or is only reachable locally.
+ * Returns the port or URL that exposes the metrics to other machines without a login. Returns undefined if they
+ * require a login or are only reachable locally.
  */
 export function findApiExposure({ listen, port, read, url }: Configuration['http']): AlertingPath['openApi'] {
   if (read === 'login') return undefined
@@ -96,7 +96,7 @@ export function findApiExposure({ listen, port, read, url }: Configuration['http
   return url === undefined || LOOPBACK.test(new URL(url).hostname) ? undefined : { address: url, withPage }
 }
 
-/** Warns if other machines can read the API without a login, or must send their tokens over plain HTTP. */
+/** Warns if other machines can read the metrics without a login, or must send their tokens over plain HTTP. */
 export const exposedApiRisk: RiskRule = ({ http, alerting }: Configuration) => {
   const exposure = findApiExposure(http)
   const openApiRisks = exposure === undefined ? [] : [createOpenApiRisk(exposure)]

@@ -73,7 +73,7 @@ export const httpSchema = section({
     .enum(['local', 'everybody', 'login'])
     .default('local')
     .describe(
-      'Controls what can be viewed without logging in. `local`: the read-only API, /metrics and /pve are public. The web page requires a login, except from localhost when `url` is unset or a loopback address. `everybody`: the web page is also public. `login`: all of these require a login or a token.',
+      'Controls what can be viewed without logging in. `local`: /metrics and /pve are public. The web page and the API require a login or a token, except from localhost when `url` is unset or a loopback address. `everybody`: the web page and the read-only API are also public. `login`: all of these require a login or a token.',
     ),
   tls: tlsFilesSchema
     .optional()

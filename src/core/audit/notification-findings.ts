@@ -75,6 +75,6 @@ function localMachineFindings({ hasFping, stateDirectory, stateOnTmpfs, image, o
 
 export function createOpenApiRisk({ address, withPage }: NonNullable<AlertingPath['openApi']>): Risk {
   const exception = address.startsWith('http') ? ', unless the proxy at that address requires one' : ''
-  const sentence = `Anyone who can reach ${address} can read ${withPage ? 'the web page, ' : ''}the API and the metrics without a login${exception}.`
+  const sentence = `Anyone who can reach ${address} can read ${withPage ? 'the web page, the API and ' : ''}the metrics without a login${exception}.`
   return createRisk('api-open', sentence)
 }

@@ -408,9 +408,9 @@ export const RISK_CATALOG = {
     'token-root-in-vms': { severity: 'warning' },
     'api-open': {
       severity: 'info',
-      title: 'The API can be read without a login',
+      title: 'The metrics can be read without a login',
       impact: 'Names, addresses, outlets and alerts give an intruder useful information about the network.',
-      remedy: 'Set `http: { read: login }`, and give Prometheus a token from `tokens add`.',
+      remedy: 'Set `http.read: login`, and give Prometheus a token from `tokens add`.',
     },
     'etcd-open': {
       severity: 'warning',

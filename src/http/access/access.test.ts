@@ -30,7 +30,8 @@ const PAGE = '/api/v1/page/overview'
 const ORDERS = '/api/v1/orders'
 const LOGIN = '/api/v1/session/login'
 const RESUME = { order: 'resume', target: '*' }
-const OPEN = ['/metrics', '/healthz', '/readyz', '/api/v1/status', '/api/v1/events']
+const OPEN = ['/metrics', '/healthz', '/readyz']
+const API = ['/api/v1/status', '/api/v1/events']
 
 const local = (headers = {}) => new Caller(served.url, headers)
 const stranger = (headers = {}) => local({ ...FORWARDED, ...headers })
@@ -52,12 +53,22 @@ async function loggedIn(role: Role = 'operator') {
 }
 
 describe('reading', () => {
-  it('by default only this machine may read the page, and anyone may use the read-only API', async () => {
+  it('by default only this machine may read the page, and anyone may read the metrics and the health checks', async () => {
     expect(await local().session()).toEqual({ mayRead: true, mayAct: false, logins: { password: false } })
     expect(await local().status(PAGE)).toBe(200)
     expect(await stranger().status(PAGE)).toBe(401)
     for (const path of OPEN) expect(await stranger().status(path), path).toBe(200)
     expect(existsSync(join(served.directory, 'accounts.sqlite'))).toBe(false)
+  })
+
+  it('by default the API is closed to other machines, whose refusal says how to get a token', async () => {
+    const refusal = { status: 401, text: expect.stringContaining('proxmox-watchdog tokens add NAME') }
+    for (const path of ['/%61pi/v1/status', ...pathsOf(({ on }) => on === 'both')])
+      expect(await stranger().call(path), path).toMatchObject(refusal)
+    expect(await stranger({ authorization: 'Bearer TOKEN' }).call('/api/v1/status')).toMatchObject(refusal)
+    expect(await stranger().status('/pve')).not.toBe(401)
+    const viewer = script('viewer')
+    for (const path of API) expect([await local().status(path), await viewer.status(path)], path).toEqual([200, 200])
   })
 
   it.each([
@@ -70,7 +81,7 @@ describe('reading', () => {
     { host: '127.0.0.1.example.org' },
     { 'sec-fetch-site': 'cross-site' },
   ])('a request with the headers %j is not treated as local', async (headers) => {
-    expect(await local(headers).status(PAGE)).toBe(401)
+    for (const path of [PAGE, ...API]) expect(await local(headers).status(path), path).toBe(401)
   })
 
   it.each(['https://watchdog.example.org', 'http://192.0.2.5:8000', 'http://localhost.example.org'])(
@@ -82,7 +93,7 @@ describe('reading', () => {
         ([, { requiredAccess }]) => requiredAccess === 'viewer',
       )
       const closed = pathsOf((route) => inspecting.some(([name]) => ROUTES[name as SocketRoute] === route))
-      for (const path of [PAGE, ...closed]) expect(await local().call(path), path).toMatchObject(refusal)
+      for (const path of [PAGE, ...API, ...closed]) expect(await local().call(path), path).toMatchObject(refusal)
       expect((await local().session()).mayRead).toBe(false)
       for (const path of OPEN) expect(await local().status(path), path).toBe(200)
       expect(await script('viewer').status(PAGE)).toBe(200)
@@ -114,10 +125,10 @@ describe('reading', () => {
     expect(getClientAddress(from('::1', { 'x-forwarded-for': 'any words' }), true)).toBe('::1')
   })
 
-  it('`read: everybody` opens the page, but not the routes that contact nodes', async () => {
+  it('`read: everybody` opens the page and the API, but not the routes that contact nodes', async () => {
     served.configure({ read: 'everybody' })
     Object.assign(served.daemon, { audit: async () => [] })
-    expect(await stranger().status(PAGE)).toBe(200)
+    for (const path of [PAGE, ...API]) expect(await stranger().status(path), path).toBe(200)
     const callers = [stranger(), local(), script('viewer')]
     expect(await Promise.all(callers.map((each) => each.status('/api/v1/audit')))).toEqual([401, 200, 200])
   })
@@ -128,7 +139,7 @@ describe('reading', () => {
     for (const path of paths) expect(await local().status(path), path).toBe(401)
     expect((await fetch(`${served.url}/metrics`, { method: 'HEAD' })).status).toBe(401)
     const viewer = script('viewer')
-    for (const path of [PAGE, ...OPEN]) expect(await viewer.status(path), path).toBe(200)
+    for (const path of [PAGE, ...API, ...OPEN]) expect(await viewer.status(path), path).toBe(200)
   })
 
   it('health checks without a login keep their status code but omit the details', async () => {

@@ -18,8 +18,8 @@ export type AuthenticatedAppOptions = {
 }
 
 /**
- * Builds the app for the HTTP routes that depend on the caller's identity. This app also handles read-only API requests
- * if the configuration requires a login for read access.
+ * Builds the app for the HTTP routes that depend on the caller's identity. This app also handles the metrics and the
+ * health checks if `http.read` is `login`.
  */
 export async function createAuthenticatedApp(deps: AuthenticatedAppOptions, readOnlyApp: Hono): Promise<Hono> {
   const { daemon, access, control, onInternalError } = deps

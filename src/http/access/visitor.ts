@@ -115,7 +115,7 @@ export function getClientAddress({ socket, headers }: IncomingMessage, isTrusted
 }
 
 const LOGIN_REQUIRED_MESSAGE =
-  'A login (or an API token for scripts) is required. Create one on the watchdog’s machine: `proxmox-watchdog users add NAME` or `proxmox-watchdog tokens add NAME`.'
+  'A login (or an API token for scripts) is required. Create one on the watchdog’s machine: `proxmox-watchdog users add NAME` or `proxmox-watchdog tokens add NAME`. Send a token as `Authorization: Bearer TOKEN`.'
 
 export function loginRequiredResponse(context: Context, { problem }: Visitor): Response {
   context.header('www-authenticate', 'Bearer realm="proxmox-watchdog"')

@@ -26,7 +26,7 @@ TIMEOUT_SECONDS = 15
 GUESTS_PER_REPORT = 10
 MAX_LENGTHS = {"name": 255, "step": 200, "error": 600, "wayBack": 600, "skipped": 200}
 REPORTED_FACTS = ("state", "packages", "held", "reboot", "wayBack", "skipped")
-# Only the scheme and host of a URL are kept, because the rest may be secret and reports are visible without a login.
+# Only the scheme and host of a URL are kept, because the rest may be secret and reports reach every viewer and channel.
 URL = re.compile(r"(?<=://)(?:[^/\s]*@)?([^/?#\s]*)\S*")
 
 SSH_ERRORS = {
