@@ -5,7 +5,8 @@ mode: dry-run
 hooks:
   token: { env: HOOKS_TOKEN }
 channels:
-  - { name: phone, type: ntfy, topic: change-me-to-something-secret }
+  # Make a topic that nobody can guess with: echo watchdog-$(openssl rand -hex 16)
+  - { name: phone, type: ntfy, topic: { env: NTFY_TOPIC } }
 deadman:
   expect:
     # The watchdog at home needs heartbeats: [{ name: outside, type: watchdog, ... }]. See docs/alerting.md.

@@ -5,7 +5,7 @@ import { hasSiteAddress, isLocalName } from '../core/dependencies/on-site.ts'
 
 /** Returns the hints about a channel's buttons. They are not risks, because the settings may well be right. */
 export function listButtonNotes(channel: ChannelConfiguration): string[] {
-  return [describeHomeServer(channel), describeRemedyCondition(channel)].filter((note) => note !== undefined)
+  return [describeHomeServer(channel), describePressCondition(channel)].filter((note) => note !== undefined)
 }
 
 /** Returns a hint if the phone has to reach the home network for a press. */
@@ -20,8 +20,8 @@ function isAtHome({ hostname }: URL): boolean {
   return isIP(host) === 0 ? isLocalName(host) : hasSiteAddress([host], [])
 }
 
-function describeRemedyCondition(channel: ChannelConfiguration): string | undefined {
-  const { remedyCondition } = inspectButtons(channel)
-  if (remedyCondition === undefined) return undefined
-  return `The buttons of the channel ${channel.name} can repair a guest only if ${remedyCondition}. \`proxmox-watchdog setup notifications\` checks that.`
+function describePressCondition(channel: ChannelConfiguration): string | undefined {
+  const { pressCondition } = inspectButtons(channel)
+  if (pressCondition === undefined) return undefined
+  return `The buttons of the channel ${channel.name} work only if ${pressCondition}. \`proxmox-watchdog setup notifications\` checks that.`
 }

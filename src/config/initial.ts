@@ -147,7 +147,7 @@ function channelLines(): string[] {
   return [
     '# Notification channels, and heartbeats to detect a stopped watchdog (docs/alerting.md). Test with `proxmox-watchdog alerts test`.',
     '# channels:',
-    '#   - { name: phone, type: ntfy, topic: { env: NTFY_TOPIC } }',
+    '#   - { name: phone, type: ntfy, topic: { env: NTFY_TOPIC } } # echo watchdog-$(openssl rand -hex 16)',
     '#   - { name: chat, type: discord, webhook: { env: DISCORD_WEBHOOK } }',
     '# heartbeats:',
     '#   - { name: outside, type: healthchecks, url: { env: HEALTHCHECKS_URL } }',

@@ -39,6 +39,6 @@ export interface PressReader {
   readonly minIntervalMs: number
   /** Waits for new presses, for about a minute at most. A new reader may return those that an earlier one has seen. */
   read(signal: AbortSignal): Promise<PressReadResult>
-  /** Fails if a stranger could press, or if that is not known. It must succeed before a press may change a guest. */
+  /** Fails if a stranger could press, or if that is not known. It must succeed before any press may act. */
   checkPrivacy(signal: AbortSignal): Promise<PrivacyResult>
 }

@@ -1,5 +1,5 @@
 import type { Message, MessageAlert } from '../core/alerts/message.ts'
-import type { ButtonMode, RateLimit, SendMode } from '../core/alerts/policy.ts'
+import type { RateLimit, SendMode } from '../core/alerts/policy.ts'
 import type { Failure, Result } from '../core/result.ts'
 import type { Button, PressReader } from './buttons.ts'
 import type { ServerSetting, SettingsSchema } from './settings.ts'
@@ -121,10 +121,8 @@ export type ButtonFacts = {
   readonly server?: string
   /** The ID of the bot that receives the presses. A bot has only one reader. */
   readonly bot?: string
-  /** Says why every remedy would be refused, and what to change. The other buttons work all the same. */
-  readonly remedyProblem?: string
-  /** Says what the remedies need from the server, if only a request can show whether they get it. */
-  readonly remedyCondition?: string
+  /** Says what a press needs from the server, if only a request can show whether it gets that. */
+  readonly pressCondition?: string
 }
 
 /** A driver for one type of notification channel. */
@@ -149,9 +147,9 @@ export interface ChannelDriver<Settings = unknown> {
   /** Set if the channel feeds a program that may lead to a phone. It then has the key `sends`, which `create` gets. */
   readonly canSendProblems?: true
   /** Set if the service has buttons. Returns what these settings lack for them, if anything, without any request. */
-  findButtonProblem?(settings: Settings, mode: ButtonMode): string | undefined
+  findButtonProblem?(settings: Settings): string | undefined
   /** Set if the service has buttons. It sends no request either. */
-  inspectButtons?(settings: Settings, mode: ButtonMode): ButtonFacts
+  inspectButtons?(settings: Settings): ButtonFacts
   /** The schemes of the driver's short URLs, without the colon. The list is empty if there is no short form. */
   readonly schemes: readonly string[]
   fromUrl?(url: URL): ShortUrlParseResult<Settings>

@@ -51,19 +51,23 @@ test.each([
   ['a public name', { server: 'https://ntfy.example.org' }],
   ['a public address', { server: 'https://[2001:db8::1]' }],
   ['a server at home, but no buttons', { server: 'http://192.168.1.20', buttons: undefined }],
-  ['its own answer topic, but no remedies', { answerTopic: OWN_TOPIC, buttons: 'acknowledge' }],
+  ['its own topic, but no buttons', { topic: OWN_TOPIC, buttons: undefined }],
 ])('config check says nothing about the buttons of a channel with %s', async (_, settings) => {
   expect((await check({ ...NTFY, ...settings })).lines).toEqual([])
 })
 
-test('an answer topic that would be refused is a risk that names the right form, and its channel only acknowledges', async () => {
-  const { code, lines, out } = await check({ ...NTFY, answerTopic: OWN_TOPIC })
-  expect(lines).toEqual([expect.stringMatching(/^risk: .*answerTopic.*"watchdog-".*openssl rand -hex 16/)])
+test.each([
+  ['topic', 'acknowledge', /^risk: .*has no buttons.*setup notifications/],
+  ['answerTopic', 'acknowledge', /^risk: .*answerTopic.*"watchdog-".*openssl rand -hex 16/],
+  ['answerTopic', 'repair', /^risk: .*answerTopic.*"watchdog-".*openssl rand -hex 16/],
+])('a guessable %s with buttons: %s is a risk, and its channel has no buttons', async (key, buttons, risk) => {
+  const { code, lines, out } = await check({ ...NTFY, [key]: OWN_TOPIC, buttons })
+  expect(lines[0]).toMatch(risk)
   expect(out).not.toContain(OWN_TOPIC)
   expect(code).not.toBe(0)
   const loaded = loadConfiguration({ file, env: {} })
   const channel = (loaded.ok && loaded.configuration.alerting.channels[0]) || expect.unreachable()
-  expect((await createConfiguredChannel(channel)).policy.buttons).toBe('acknowledge')
+  expect((await createConfiguredChannel(channel)).policy.buttons).toBeUndefined()
 })
 
 test('with a login, only the server knows whether the answer topic is private, so it gets a hint', async () => {

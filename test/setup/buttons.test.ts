@@ -46,32 +46,42 @@ async function openSite(ntfy = new NtfyEmulator()) {
       ['Heartbeat ping URL', ENTER],
       ...SAVE,
     ])
+  /** Offers buttons to a channel that was written by hand, with a topic that can be guessed. */
+  function changeOpenChannel(key: 'topic' | 'url', ...script: Exchange[]) {
+    const settings =
+      key === 'url'
+        ? { type: 'url', url: { file: site.secret(`ntfy://${host}/my-topic?scheme=http`) } }
+        : { type: 'ntfy', server: `http://${host}`, topic: { file: site.secret('my-topic') } }
+    writeChannels(site, [{ name: 'phone', ...settings }])
+    return site.setup('notifications', {}, [...ADD_NOTHING, ...script])
+  }
   const readSecret = (key: string) => readFileSync(site.written().channels[0][key].file, 'utf8').trim()
-  return { site, host, ntfy, press, add, readSecret }
+  return { site, host, ntfy, press, add, changeOpenChannel, readSecret }
 }
 
 test.each([
-  ['http://HOST/my-topic', 'topic'],
-  ['ntfy://HOST/my-topic?scheme=http', 'url'],
-])('for repairs, setup replaces the open topic of %s, and waits for a press from there', async (url, key) => {
-  const { site, ntfy, press, add, readSecret } = await openSite()
-  const { output } = await add(url, ['Which buttons', 'repair'], SUBSCRIBED, press)
-  const { topic, actions } = ntfy.messages[1]
+  ['acknowledge', 'topic'],
+  ['repair', 'topic'],
+  ['repair', 'url'],
+] as const)('for "%s", setup replaces an open topic under %s, and waits for a press from there', async (mode, key) => {
+  const { site, ntfy, press, changeOpenChannel, readSecret } = await openSite()
+  const { output } = await changeOpenChannel(key, ['Which buttons', mode], SUBSCRIBED, press, ...SAVE)
+  const { topic, actions } = ntfy.messages[0]
   expect(isGeneratedTopic(topic)).toBe(true)
   expect(readSecret(key)).toContain(topic)
-  expect(site.written().channels[0].buttons).toBe('repair')
+  expect(site.written().channels[0].buttons).toBe(mode)
   expect(output).toMatch(new RegExp(`Whoever can read the topic.*${topic}.*Your press has arrived`, 's'))
   expect(output).not.toContain(actions[0].body)
 })
 
 test('a new topic is shown as a QR code for each kind of phone, and rings only once the owner has subscribed', async () => {
-  const { host, ntfy, press, add, readSecret } = await openSite()
+  const { host, ntfy, press, changeOpenChannel, readSecret } = await openSite()
   const subscribe = () => {
-    expect(ntfy.messages.map(({ topic }) => topic)).toEqual(['my-topic'])
+    expect(ntfy.messages).toEqual([])
     return ENTER
   }
-  const { output } = await add(
-    'http://HOST/my-topic',
+  const { output } = await changeOpenChannel(
+    'topic',
     ['Which buttons', 'repair'],
     ['How do you want to subscribe', 'android'],
     ['open the link', ENTER],
@@ -79,11 +89,12 @@ test('a new topic is shown as a QR code for each kind of phone, and rings only o
     ['copy the text', ENTER],
     ['Another phone', subscribe],
     press,
+    ...SAVE,
   )
   const topic = readSecret('topic')
   expect(output).toContain(`\nntfy://${host}/${topic}?secure=false\n? Scan it`)
   expect(output).toContain(`\n${topic}\n? Scan it`)
-  expect(ntfy.messages[1]).toMatchObject({ topic, priority: 5 })
+  expect(ntfy.messages[0]).toMatchObject({ topic, priority: 5 })
   expect(output).toMatch(/home network.*VPN.*Press "Test"/s)
 })
 
@@ -262,8 +273,9 @@ test('with buttons that repair, setup grants VM.PowerMgmt, and `proxmox check` d
 })
 
 test('without a test press, the channel keeps the topic on which the phone has rung, and gets no buttons', async () => {
-  const { site, add, readSecret } = await openSite()
-  const { output } = await add('http://HOST/my-topic', ['Which buttons', 'repair'], SUBSCRIBED, ['Press "Test"', ENTER])
+  const { site, changeOpenChannel, readSecret } = await openSite()
+  const script: Exchange[] = [['Which buttons', 'repair'], SUBSCRIBED, ['Press "Test"', ENTER], SAVE[0]]
+  const { output } = await changeOpenChannel('topic', ...script)
   expect(output).toContain('The buttons were not set up')
   expect(Object.keys(site.written().channels[0])).toEqual(['name', 'type', 'server', 'topic'])
   expect(readSecret('topic')).toBe('my-topic')
@@ -285,13 +297,14 @@ test('a protected topic is kept, and setup says how to let a press into a closed
 
 test('a later setup adds buttons to an existing channel, keeps them on Enter, and removes them', async () => {
   const { site, press, add, readSecret } = await openSite()
-  await add('http://HOST/my-topic', ['Which buttons', ENTER])
+  const topic = generateTopic()
+  await add(`http://HOST/${topic}`, ['Which buttons', ENTER])
   const answer = async (...script: Exchange[]) => {
     await site.setup('notifications', {}, [...ADD_NOTHING, ...script])
     return site.written().channels[0].buttons
   }
   expect(await answer(['Which buttons', 'acknowledge'], press, ...SAVE)).toBe('acknowledge')
-  expect(readSecret('topic')).toBe('my-topic')
+  expect(readSecret('topic')).toBe(topic)
   expect(await answer(['Which buttons', ENTER], SAVE[0])).toBe('acknowledge')
   expect(await answer(['Which buttons', 'none'], ...SAVE)).toBeUndefined()
 })

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { REGISTRIES } from '../../src/app/registry.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
+import { generateTopic } from '../../src/drivers/channels/ntfy/driver.ts'
 import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
 import { NtfyEmulator } from '../../src/lab/servers/channels/ntfy.ts'
 import { InProcess } from '../e2e/site/in-process.ts'
@@ -29,7 +30,7 @@ async function openSite() {
   const ntfy = new NtfyEmulator()
   const server = await ChannelServer.open(ntfy)
   onTestFinished(() => server.stop())
-  const options = { channelFile: site.secret(`${server.url}/my-topic`), channelType: 'ntfy' }
+  const options = { channelFile: site.secret(`${server.url}/${generateTopic()}`), channelType: 'ntfy' }
   return { site, server, options, listPriorities: () => ntfy.messages.map(({ priority }) => priority) }
 }
 

@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
+import { generateTopic } from '../../src/drivers/channels/ntfy/driver.ts'
 import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
 import { DiscordEmulator } from '../../src/lab/servers/channels/discord.ts'
 import { NtfyEmulator } from '../../src/lab/servers/channels/ntfy.ts'
@@ -15,7 +16,7 @@ const ACT = 'Allow the watchdog to take action'
 const RELOADED = 'The running watchdog has loaded the changes.'
 /** At 80 columns, clack wraps a longer label, because it counts the color codes of its margin. */
 const MAX_LABEL_LENGTH = 65
-const TOPIC = 'my-secret-topic'
+const [TOPIC, OTHER_TOPIC] = [generateTopic(), generateTopic()]
 
 const countAnswers = (output: string) => output.match(/^\? /gm).length
 const readMenu = (site: SetupSite) => Object.fromEntries(site.selections[0].map(({ label }) => label.split(/ {2,}/)))
@@ -87,14 +88,14 @@ test('another service, or another topic on the same server, replaces the channel
   const { site, ntfy, ntfyUrl, change } = await openAfterFirstEvening()
   const discord = new DiscordEmulator()
   for (const [url, type] of [
-    [`${ntfyUrl}/other-topic`, 'ntfy'],
+    [`${ntfyUrl}/${OTHER_TOPIC}`, 'ntfy'],
     [(await serve(discord)) + discord.path, 'discord'],
   ]) {
     const { output } = await change('Where alerts go', ['Discord webhook', url], SOUNDED, SAVE)
     expect([countAnswers(output), output]).toEqual([4, expect.stringContaining(RELOADED)])
     expect(site.written().channels).toMatchObject([{ type }])
   }
-  expect(ntfy.messages.some(({ topic }) => topic === 'other-topic')).toBe(true)
+  expect(ntfy.messages.some(({ topic }) => topic === OTHER_TOPIC)).toBe(true)
 })
 
 test('an owner who enters the present channel again keeps it', async () => {
@@ -105,13 +106,10 @@ test('an owner who enters the present channel again keeps it', async () => {
   expect(site.text()).toBe(before)
 })
 
-test.for([
-  ['acknowledge', [], 3],
-  ['repair', [['How do you want to subscribe', 'done']], 4],
-] as const)('the buttons "%s" take at most four answers, and a press on the phone', async ([mode, script, answers]) => {
+test.for(['acknowledge', 'repair'])('the buttons "%s" take three answers, and a press on the phone', async (mode) => {
   const { site, press, change } = await openAfterFirstEvening()
-  const { output } = await change('Buttons on the phone', ['Which buttons', mode], ...script, press, SAVE)
-  expect(countAnswers(output.replace('? Press "Test"', ''))).toBe(answers)
+  const { output } = await change('Buttons on the phone', ['Which buttons', mode], press, SAVE)
+  expect(countAnswers(output.replace('? Press "Test"', ''))).toBe(3)
   expect(output).toContain(RELOADED)
   expect(site.written().channels[0].buttons).toBe(mode)
   expect((await site.check()).ok).toBe(true)
@@ -133,7 +131,12 @@ test('the reset of hung VMs takes three answers', async () => {
 test('an owner who replaces a channel with buttons is asked about buttons, or told that they are gone', async () => {
   const { ntfyUrl, press, change } = await openAfterFirstEvening()
   await change('Buttons on the phone', ['Which buttons', 'acknowledge'], press, SAVE)
-  const script: Exchange[] = [['Discord webhook', `${ntfyUrl}/other-topic`], SOUNDED, ['Which buttons', 'none'], SAVE]
+  const script: Exchange[] = [
+    ['Discord webhook', `${ntfyUrl}/${OTHER_TOPIC}`],
+    SOUNDED,
+    ['Which buttons', 'none'],
+    SAVE,
+  ]
   expect((await change('Where alerts go', ...script)).output).toContain('ntfy had buttons, and ntfy-2 has none.')
 })
 
@@ -151,8 +154,8 @@ test('a change that is cancelled or declined at any question leaves every file a
   const readFiles = () => Object.entries(site.files()).filter(([name]) => /^(?:config|ntfy)/.test(name))
   const before = readFiles()
   const scripts: Record<string, Exchange[]> = {
-    'Where alerts go': [['Discord webhook', `${ntfyUrl}/other-topic`], SOUNDED, SAVE],
-    'Buttons on the phone': [['Which buttons', 'repair'], ['to subscribe', 'done'], press, SAVE],
+    'Where alerts go': [['Discord webhook', `${ntfyUrl}/${OTHER_TOPIC}`], SOUNDED, SAVE],
+    'Buttons on the phone': [['Which buttons', 'repair'], press, SAVE],
   }
   for (const [title, script] of Object.entries(scripts)) {
     for (const [index, [question]] of script.entries())

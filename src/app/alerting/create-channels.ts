@@ -1,7 +1,7 @@
 import type { ChannelConfiguration } from '../../config/alerting.ts'
 import { URL_CHANNEL_TYPE } from '../../config/schema/channels.ts'
 import type { Secret } from '../../config/secret.ts'
-import type { ButtonMode, ChannelPolicy, RateLimit } from '../../core/alerts/policy.ts'
+import type { ChannelPolicy, RateLimit } from '../../core/alerts/policy.ts'
 import { LOUDNESS_ADVICE } from '../../drivers/channels/ring-advice.ts'
 import type { ButtonFacts, ChannelDriver, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { lookUpDriver, REGISTRIES } from '../registry.ts'
@@ -59,20 +59,14 @@ export function findButtonProblem(channel: ChannelConfiguration): string | undef
   if (!resolved.ok) return undefined
   const { driver, settings } = resolved
   if (driver.findButtonProblem === undefined) return 'only ntfy and Telegram have buttons'
-  return driver.findButtonProblem(settings, channel.buttons)
+  return driver.findButtonProblem(settings)
 }
 
 /** Returns no facts for a channel that has no buttons, or cannot have them. */
 export function inspectButtons(channel: ChannelConfiguration): ButtonFacts {
   if (channel.buttons === undefined || findButtonProblem(channel) !== undefined) return {}
   const resolved = resolveChannel(channel)
-  return (resolved.ok ? resolved.driver.inspectButtons?.(resolved.settings, channel.buttons) : undefined) ?? {}
-}
-
-/** Leaves out the buttons that are known not to work. */
-function chooseButtonMode(channel: ChannelConfiguration): ButtonMode | undefined {
-  if (findButtonProblem(channel) !== undefined) return undefined
-  return inspectButtons(channel).remedyProblem === undefined ? channel.buttons : 'acknowledge'
+  return (resolved.ok ? resolved.driver.inspectButtons?.(resolved.settings) : undefined) ?? {}
 }
 
 type DriverDefaults = Pick<
@@ -88,7 +82,7 @@ function buildChannelPolicy(channel: ChannelConfiguration, defaults: DriverDefau
     local: channel.local ?? defaults.local ?? false,
     forwardsToWatchdog: defaults.forwardsToWatchdog ?? false,
     ringAdvice: leadsToPhone ? LOUDNESS_ADVICE : defaults.ringAdvice,
-    buttons: chooseButtonMode(channel),
+    buttons: findButtonProblem(channel) === undefined ? channel.buttons : undefined,
     sends: channel.sends,
     rate: channel.rate ?? defaults.rate,
   }

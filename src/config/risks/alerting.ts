@@ -64,17 +64,6 @@ export const missingButtonsRisk: RiskRule = ({ alerting }, { revealSecrets = fal
   })
 }
 
-export const refusedRemediesRisk: RiskRule = ({ alerting }, { revealSecrets = false, inspectButtons }) => {
-  if (!revealSecrets) return []
-  return alerting.channels.flatMap((channel) => {
-    const problem = inspectButtons?.(channel).remedyProblem
-    if (problem === undefined) return []
-    const remedy = '`proxmox-watchdog setup notifications` can do that for you.'
-    const sentence = `The buttons of the channel ${channel.name} cannot repair a guest: ${problem}.`
-    return [createRisk('channel-buttons', sentence, { cause: 'remedies', remedy })]
-  })
-}
-
 /** Each channel reads its own presses, and a bot ends the request of one reader when that of another arrives. */
 export const sharedBotRisk: RiskRule = ({ alerting }, { revealSecrets = false, inspectButtons }) => {
   if (!revealSecrets) return []

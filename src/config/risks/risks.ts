@@ -51,7 +51,6 @@ const MACHINE_RULES: readonly RiskRule[] = [
   alerting.unusedChannelRisk,
   alerting.invalidChannelUrlRisk,
   alerting.missingButtonsRisk,
-  alerting.refusedRemediesRisk,
   alerting.sharedBotRisk,
   pair.unprotectedEtcdRisk,
   hosts.similarNamesRisk,

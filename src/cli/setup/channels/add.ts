@@ -1,12 +1,15 @@
+import { resolveChannel } from '../../../app/alerting/create-channels.ts'
 import { parseChannelUrl } from '../../../app/alerting/url-notifier.ts'
 import { proposeSettings } from '../../../app/setup/proposals.ts'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { stripFinalPeriod } from '../../../core/format.ts'
 import { type EmailSettings, emailDriver, toSmtpSettings } from '../../../drivers/channels/email/driver.ts'
+import { type NtfySettings, ntfyDriver } from '../../../drivers/channels/ntfy/driver.ts'
 import { type SetupResult, type SetupSession, setupFailure } from '../session.ts'
 import { offerButtons } from './buttons.ts'
 import { addEntry, buildChannelEntry } from './entry.ts'
 import { type ChannelAnswer, ChannelForm } from './form.ts'
+import { type NtfyAddress, toNtfyAddress } from './ntfy-address.ts'
 import { confirmFirstRing, findRingAdvice, sendTestMessage } from './test-messages.ts'
 
 /** `unencryptedAddress` is set if the test failed for want of TLS, and the channel may do without. */
@@ -21,7 +24,7 @@ export async function addChannel(
   isOptional: boolean,
   { offersButtons = true, ntfyServer }: AddOptions = {},
 ): Promise<{ readonly name?: string }> {
-  const form = new ChannelForm(session.dialogue, { ntfyServer })
+  const form = new ChannelForm(session.dialogue, { ntfyServer, ntfyAddresses: listNtfyAddresses(session) })
   let previous: Attempt | undefined
   if (session.dialogue.isAttended)
     session.dialogue.print('plain', 'A new channel is tested with a ring, so set your phone as you do at night.')
@@ -34,6 +37,13 @@ export async function addChannel(
   })
   if (offersButtons && added.name !== undefined && !form.isBotShared) await offerButtons(session, added.name)
   return added
+}
+
+function listNtfyAddresses(session: SetupSession): NtfyAddress[] {
+  return session.configuration().alerting.channels.flatMap((channel) => {
+    const resolved = resolveChannel(channel)
+    return resolved.ok && resolved.driver === ntfyDriver ? toNtfyAddress(resolved.settings as NtfySettings) : []
+  })
 }
 
 async function askAfterFailure(

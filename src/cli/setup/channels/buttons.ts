@@ -2,7 +2,6 @@ import { findButtonProblem, inspectButtons, resolveChannel } from '../../../app/
 import type { ChannelConfiguration } from '../../../config/alerting.ts'
 import { URL_CHANNEL_TYPE } from '../../../config/schema/channels.ts'
 import type { Secret } from '../../../config/secret.ts'
-import type { ButtonMode } from '../../../core/alerts/policy.ts'
 import { formatList, stripFinalPeriod } from '../../../core/format.ts'
 import type { Result } from '../../../core/result.ts'
 import { type NtfySettings, ntfyDriver } from '../../../drivers/channels/ntfy/driver.ts'
@@ -15,7 +14,7 @@ import { getChannel, openChannel, SEND_TIMEOUT_MS } from './test-messages.ts'
 import { awaitTestPress } from './test-press.ts'
 
 const WHO_CAN_PRESS: Readonly<Record<string, string>> = {
-  ntfy: 'Whoever can read the topic can press them. For repairs, a topic without a login is therefore replaced by a random one.',
+  ntfy: 'Whoever can read the topic can press them. A topic that could be guessed is therefore replaced by a random one.',
   telegram:
     'Only this chat can press them, and in a group only the channel’s `users`. They need a bot that no other program uses, such as Home Assistant.',
 }
@@ -68,7 +67,7 @@ export async function offerButtons(session: SetupSession, name: string): Promise
   const undo = session.checkpoint()
   draft.set(['channels', index, 'buttons'], mode)
   const chosen: Result =
-    driver === ntfyDriver ? await chooseTopics(session, { name, index }, settings as NtfySettings, mode) : { ok: true }
+    driver === ntfyDriver ? await chooseTopics(session, { name, index }, settings as NtfySettings) : { ok: true }
   const tested = chosen.ok ? await testButtons(session, name) : chosen
   if (tested.ok) return dialogue.print('good', 'Your press has arrived.')
   undo()
@@ -108,9 +107,9 @@ async function checkButtons(session: SetupSession, name: string): Promise<Privac
     const sentence = `${rival} has buttons on the same bot, and a bot has one reader; give each channel its own bot, or list all the chats in one channel`
     return { ok: false, sentence }
   }
-  const problem = findButtonProblem(channel) ?? inspectButtons(channel).remedyProblem
+  const problem = findButtonProblem(channel)
   if (problem !== undefined) return { ok: false, sentence: problem }
-  return channel.buttons === 'repair' ? checkPrivacy(session, name) : { ok: true }
+  return channel.buttons === undefined ? { ok: true } : checkPrivacy(session, name)
 }
 
 function hintAtHomeServer(session: SetupSession, name: string): void {
@@ -121,17 +120,12 @@ function hintAtHomeServer(session: SetupSession, name: string): void {
 type Entry = { readonly name: string; readonly index: number }
 
 /** Replaces the topics that the buttons cannot use. Fails if it is not known whether the owner's topic is protected. */
-async function chooseTopics(
-  session: SetupSession,
-  entry: Entry,
-  settings: NtfySettings,
-  mode: ButtonMode,
-): Promise<Result> {
+async function chooseTopics(session: SetupSession, entry: Entry, settings: NtfySettings): Promise<Result> {
   const { dialogue } = session
   const { server, token, username } = settings
   const answerTopic = isGeneratedTopic(tryRevealTopic(settings.answerTopic) ?? '') ? undefined : generateTopic()
   if (answerTopic !== undefined) setTopic(session, entry, 'answerTopic', answerTopic)
-  const privacy: PrivacyResult = mode === 'repair' ? await checkPrivacy(session, entry.name) : { ok: true }
+  const privacy = await checkPrivacy(session, entry.name)
   if (!privacy.ok && privacy.isUnknown) return privacy
   if (answerTopic !== undefined && (token ?? username) !== undefined) {
     dialogue.print('plain', 'A button carries no login. If your server is closed, run this there before you press:')

@@ -4,6 +4,7 @@ import { findUnusedName } from '../../../app/setup/draft.ts'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { type SetupResult, type SetupSession, setupFailure } from '../session.ts'
 import type { ChannelAnswer } from './form.ts'
+import { splitTopicUrl } from './ntfy-address.ts'
 
 type ConfigEntry = Readonly<Record<string, unknown>>
 
@@ -30,7 +31,7 @@ export function buildChannelEntry(
     const secret = session.storeSecret(`${type}-url`, address)
     return { ok: true, name: type, entry: { type, [type === 'webhook' ? 'url' : 'webhook']: secret } }
   }
-  const [, base = '', topic] = /^(.*)\/([\w-]+)\/?$/.exec(url.pathname) ?? []
+  const { server, topic } = splitTopicUrl(url)
   if (topic === undefined) return setupFailure('The address must end with the topic, as in https://ntfy.sh/TOPIC.')
   const [username, password] = [url.username, url.password].map(
     (part) => new URLSearchParams(`_=${part.replaceAll('+', '%2B')}`).get('_') ?? '',
@@ -41,7 +42,7 @@ export function buildChannelEntry(
   return {
     ok: true,
     name: type,
-    entry: { type, server: url.origin + base, topic: session.storeSecret('ntfy-topic', topic), ...login },
+    entry: { type, server, topic: session.storeSecret('ntfy-topic', topic), ...login },
   }
 }
 

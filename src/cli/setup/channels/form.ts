@@ -1,7 +1,13 @@
-import type { Dialogue } from '../dialogue.ts'
+import { generateTopic } from '../../../drivers/channels/ntfy/topics.ts'
+import { type Dialogue, SetupAbortedError } from '../dialogue.ts'
+import { findGuessableAddress, type NtfyAddress, replaceTopic } from './ntfy-address.ts'
+import { helpSubscribe } from './subscribe.ts'
 import { findTelegramChat } from './telegram.ts'
 
-const ADDRESS_QUESTION = 'Discord webhook, Slack webhook or ntfy topic URL'
+const ADDRESS_QUESTION = 'Discord webhook, Slack webhook or ntfy URL'
+const PUBLIC_NTFY_SERVER = 'https://ntfy.sh'
+const RANDOM_TOPIC_NEEDED =
+  'Without a login, an ntfy channel needs a random topic, because whoever guesses its name can read every message. Make one with `echo watchdog-$(openssl rand -hex 16)`, subscribe to it on your phone, and end the URL with it. Or run setup in a terminal without --yes, which makes one and shows its QR code.'
 const WEB_SERVICES = [
   { value: 'ntfy', label: 'ntfy' },
   { value: 'discord', label: 'Discord' },
@@ -10,6 +16,7 @@ const WEB_SERVICES = [
 ] as const
 const OTHER_CHANNELS = [
   { value: 'none', label: 'No, skip this' },
+  { value: 'ntfy', label: 'ntfy', hint: 'an app for your phone; setup makes the topic' },
   { value: 'email', label: 'E-mail' },
   { value: 'telegram', label: 'Telegram' },
   { value: 'gotify', label: 'Gotify' },
@@ -29,6 +36,8 @@ type KnownServers = {
   readonly telegramApiUrl?: string
   /** An address on this server is taken for an ntfy topic. */
   readonly ntfyServer?: string
+  /** The topics that are configured already. They stay, because the owner's phones have subscribed to them. */
+  readonly ntfyAddresses?: readonly NtfyAddress[]
 }
 
 /** Asks for a channel, and keeps the answers so that they can be corrected. */
@@ -38,6 +47,8 @@ export class ChannelForm {
   readonly #dialogue: Dialogue
   readonly #servers: KnownServers
   readonly #answersByQuestion = new Map<string, string>()
+  /** There is one for all attempts, so that a phone has to subscribe only once. */
+  readonly #newTopic = generateTopic()
   #otherChannel: OtherChannel | undefined
   #service: WebService | undefined
 
@@ -52,20 +63,48 @@ export class ChannelForm {
     this.#otherChannel = undefined
     this.#service = undefined
     this.isBotShared = false
-    const input = await this.#dialogue.secret(`${ADDRESS_QUESTION} (Enter for other channels)`, {
+    const input = await this.#dialogue.secret(`${ADDRESS_QUESTION} (Enter for a list of channels)`, {
       option: 'channelFile',
       unattendedDefault: isOptional ? '' : undefined,
     })
     this.#answersByQuestion.set(ADDRESS_QUESTION, input)
-    if (input.trim() !== '' || !this.#dialogue.canPrompt) return this.#identifyService(input)
+    if (input.trim() !== '' || !this.#dialogue.canPrompt) return this.#readAddress(input)
     this.#otherChannel = await this.#dialogue.select('Another channel?', OTHER_CHANNELS)
     return this.edit()
   }
 
   /** Asks the questions of the chosen channel, with the previous answers as defaults. */
   async edit(): Promise<ChannelAnswer> {
+    if (this.#otherChannel === 'ntfy') return this.#askForNtfy()
     if (this.#otherChannel !== undefined) return { address: await this.#askForSettings(this.#otherChannel) }
-    return this.#identifyService(await this.#askSecret(ADDRESS_QUESTION))
+    return this.#readAddress(await this.#askSecret(ADDRESS_QUESTION))
+  }
+
+  /** Replaces an ntfy topic that could be guessed. A script is refused, because nobody would subscribe to the new one. */
+  async #readAddress(input: string): Promise<ChannelAnswer> {
+    const answer = await this.#identifyService(input)
+    const guessable = findGuessableAddress(answer)
+    if (guessable === undefined) return answer
+    const { server, topic } = guessable
+    const isKnown = (known: NtfyAddress) => known.server === server && known.topic === topic
+    if (topic !== undefined && this.#servers.ntfyAddresses?.some(isKnown)) return answer
+    if (!this.#dialogue.isAttended) throw new SetupAbortedError('usage', RANDOM_TOPIC_NEEDED)
+    if (topic !== undefined)
+      this.#dialogue.print('plain', 'Whoever guessed that topic could read every message, so it is not used.')
+    await helpSubscribe(this.#dialogue, server, this.#newTopic)
+    return replaceTopic(answer, guessable, this.#newTopic)
+  }
+
+  async #askForNtfy(): Promise<ChannelAnswer> {
+    const text = await this.#askText('ntfy server', this.#servers.ntfyServer ?? PUBLIC_NTFY_SERVER)
+    const url = URL.parse(text.includes('://') ? text : `https://${text}`)
+    if (url === null || !/^https?:$/.test(url.protocol)) {
+      this.#dialogue.print('error', `That is not the URL of a server, such as ${PUBLIC_NTFY_SERVER}.`)
+      return this.#askForNtfy()
+    }
+    const server = url.origin + url.pathname.replace(/\/$/, '')
+    await helpSubscribe(this.#dialogue, server, this.#newTopic)
+    return replaceTopic({ address: url.href, type: 'ntfy' }, { server }, this.#newTopic)
   }
 
   async #identifyService(input: string): Promise<ChannelAnswer> {
@@ -84,7 +123,7 @@ export class ChannelForm {
   }
 
   /** Asks for the settings of a channel type that has no URL to paste, such as e-mail, and builds the URL from them. */
-  async #askForSettings(kind: OtherChannel): Promise<string> {
+  async #askForSettings(kind: Exclude<OtherChannel, 'ntfy'>): Promise<string> {
     const askSecret = async (message: string) => (await this.#askSecret(message)).trim()
     const askUrlEncoded = async (message: string) => encodeURIComponent(await this.#askText(message))
     switch (kind) {
@@ -123,8 +162,9 @@ export class ChannelForm {
     return `telegram://${token}@telegram?chats=${encodeURIComponent(found ?? (await this.#askText('Chat ID')))}`
   }
 
-  async #askText(question: string): Promise<string> {
-    const answer = await this.#dialogue.text(question, { initialValue: this.#answersByQuestion.get(question) })
+  async #askText(question: string, proposal?: string): Promise<string> {
+    const initialValue = this.#answersByQuestion.get(question) ?? proposal
+    const answer = await this.#dialogue.text(question, { initialValue })
     this.#answersByQuestion.set(question, answer)
     return answer
   }

@@ -38,21 +38,23 @@ describe('settings', () => {
 describe('buttons', () => {
   const home = { topic: 'home', answerTopic: 'answers' }
 
+  const random = { topic: generateTopic(), answerTopic: generateTopic() }
+
   it.each([
-    ['acknowledge', 'no answer topic', { topic: 'home' }, 'set answerTopic'],
-    ['acknowledge', 'one topic for both ways', { ...home, answerTopic: 'home' }, 'must differ'],
-    ['repair', 'a topic that can be guessed', home, 'protected topic'],
-  ] as const)('ntfy refuses "buttons: %s" with %s', (mode, _, settings, problem) => {
-    expect(ntfyDriver.findButtonProblem(schema.parse(settings), mode)).toContain(problem)
+    ['no answer topic', { topic: 'home' }, 'set answerTopic'],
+    ['one topic for both ways', { ...home, answerTopic: 'home' }, 'must differ'],
+    ['a topic that can be guessed', { ...random, topic: 'home' }, 'protected topic'],
+    ['an answer topic that can be guessed', { ...random, answerTopic: 'answers' }, 'does not count as random'],
+  ])('ntfy refuses buttons with %s', (_, settings, problem) => {
+    expect(ntfyDriver.findButtonProblem(schema.parse(settings))).toContain(problem)
   })
 
   it.each([
-    ['acknowledge', 'any topic', home],
-    ['repair', 'a generated topic', { ...home, topic: generateTopic() }],
-    ['repair', 'a login', { ...home, token: { env: 'NO_SUCH_NTFY_TOKEN' } }],
-    ['repair', 'a topic that cannot be read yet', { ...home, topic: { env: 'NO_SUCH_NTFY_TOPIC' } }],
-  ] as const)('ntfy accepts "buttons: %s" with %s', (mode, _, settings) => {
-    expect(ntfyDriver.findButtonProblem(schema.parse(settings), mode)).toBeUndefined()
+    ['generated topics', random],
+    ['a login', { ...home, token: { env: 'NO_SUCH_NTFY_TOKEN' } }],
+    ['a topic that cannot be read yet', { ...random, topic: { env: 'NO_SUCH_NTFY_TOPIC' } }],
+  ])('ntfy accepts buttons with %s', (_, settings) => {
+    expect(ntfyDriver.findButtonProblem(schema.parse(settings))).toBeUndefined()
   })
 })
 

@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
-import type { ButtonMode } from '../../../core/alerts/policy.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { ButtonFacts, ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
 import type { InferSettings } from '../../../ports/settings.ts'
@@ -24,12 +23,12 @@ export const schema = z
   .strictObject({
     server: serverUrlSchema().prefault('https://ntfy.sh').describe('The ntfy server.'),
     topic: topicSchema().describe(
-      'The ntfy topic to publish to. On a public server, anyone who knows the topic can read the messages, so specify it as a secret.',
+      'The ntfy topic to publish to. On a public server, anyone who knows the topic can read the messages, so make it `watchdog-` followed by 32 random hex digits, and specify it as a secret.',
     ),
     answerTopic: topicSchema()
       .optional()
       .describe(
-        'A second, random topic, to which `buttons` post their presses. For `repair`, it must be protected by a login, or be `watchdog-` followed by 32 random hex digits. On a server that requires a login, run `ntfy access everyone TOPIC write-only` for it, and let the channel’s user read it.',
+        'A second, random topic, to which `buttons` post their presses. It must be protected by a login, or be `watchdog-` followed by 32 random hex digits. On a server that requires a login, run `ntfy access everyone TOPIC write-only` for it, and let the channel’s user read it.',
       ),
     clear: z
       .boolean()
@@ -108,30 +107,31 @@ export const ntfyDriver = {
 
 const RANDOM_TOPIC_FORM = '"watchdog-" followed by the output of "openssl rand -hex 16"'
 
-const hasLogin = ({ token, username }: NtfySettings) => token !== undefined || username !== undefined
+export const hasLogin = ({ token, username }: NtfySettings) => token !== undefined || username !== undefined
 
-function findButtonProblem(settings: NtfySettings, mode: ButtonMode): string | undefined {
+function findButtonProblem(settings: NtfySettings): string | undefined {
   if (settings.answerTopic === undefined) {
     return `buttons need a second, random topic; set answerTopic (answertopic in a URL) to ${RANDOM_TOPIC_FORM}, or run "setup notifications"`
   }
   const topic = tryRevealTopic(settings.topic)
-  if (topic === undefined) return undefined
-  if (topic === tryRevealTopic(settings.answerTopic)) return 'answerTopic must differ from topic; choose a random name'
-  if (mode !== 'repair' || hasLogin(settings) || isGeneratedTopic(topic)) return undefined
-  return 'whoever can read the topic can press, so "buttons: repair" needs a protected topic with a login, or one that "setup notifications" has generated'
+  const answerTopic = tryRevealTopic(settings.answerTopic)
+  if (topic !== undefined && topic === answerTopic) return 'answerTopic must differ from topic; choose a random name'
+  if (hasLogin(settings)) return undefined
+  if (isGuessable(topic))
+    return 'whoever can read the topic can press, so buttons need a protected topic with a login, or one that "setup notifications" has generated'
+  if (!isGuessable(answerTopic)) return undefined
+  return `its answerTopic has no login, and does not count as random; set it to ${RANDOM_TOPIC_FORM}, or run "setup notifications"`
 }
 
-/** Predicts what `NtfyPressReader.checkPrivacy` will say about the answer topic when a remedy is pressed. */
-function inspectButtons(settings: NtfySettings, mode: ButtonMode): ButtonFacts {
+/** A secret that cannot be read yet is checked at the press. */
+const isGuessable = (topic: string | undefined) => topic !== undefined && !isGeneratedTopic(topic)
+
+/** Says what `NtfyPressReader.checkPrivacy` will ask the server at a press. */
+function inspectButtons(settings: NtfySettings): ButtonFacts {
   const { server } = settings
-  const answerTopic = tryRevealTopic(settings.answerTopic)
-  if (mode !== 'repair' || answerTopic === undefined || isGeneratedTopic(answerTopic)) return { server }
-  if (hasLogin(settings))
-    return { server, remedyCondition: 'the server refuses to show its answerTopic without a login' }
-  return {
-    server,
-    remedyProblem: `its answerTopic has no login, and does not count as random; set it to ${RANDOM_TOPIC_FORM}`,
-  }
+  const keys = (['topic', 'answerTopic'] as const).filter((key) => isGuessable(tryRevealTopic(settings[key])))
+  if (keys.length === 0) return { server }
+  return { server, pressCondition: `the server refuses to show its ${keys.join(' and ')} without a login` }
 }
 
 function fromUrl(url: URL): ShortUrlParseResult<NtfySettings> {

@@ -65,6 +65,8 @@ export class PressHandler {
   async #carryOut(key: KeyRecord, reader: PressReader, press: Press, by: string): Promise<Answer | undefined> {
     const { offer } = key
     if (offer.target === undefined) {
+      const refusal = await this.#refuseIfPublic(reader)
+      if (refusal !== undefined) return refusal
       const result = this.#deps.transactions.run((tx) => acknowledge(tx, key, by))
       return result.ok ? result.value : { text: NOT_SAVED }
     }
@@ -73,11 +75,18 @@ export class PressHandler {
     this.#busyGuests.add(guest)
     try {
       if (!(await this.#startup.awaitReadings(key, offer, press.id))) return undefined
-      const privacy = await reader.checkPrivacy(this.#deps.closeSignal)
-      return privacy.ok ? await this.#repair(key, offer, by) : { text: `Nothing was done. ${privacy.sentence}` }
+      return (await this.#refuseIfPublic(reader)) ?? (await this.#repair(key, offer, by))
     } finally {
       this.#busyGuests.delete(guest)
     }
+  }
+
+  /** A stranger must not end the reminders or cancel a restart either, so this holds for every button. */
+  async #refuseIfPublic(reader: PressReader): Promise<Answer | undefined> {
+    const { closeSignal } = this.#deps
+    const privacy = await reader.checkPrivacy(closeSignal)
+    if (closeSignal.aborted) return { text: STOPPING }
+    return privacy.ok ? undefined : { text: `Nothing was done. ${privacy.sentence}` }
   }
 
   async #repair(key: KeyRecord, remedy: Remedy, by: string): Promise<Answer> {

@@ -83,6 +83,15 @@ test('a press that is late, public or refused in a pause does nothing, even afte
   expect([requests(), phone.answers.slice(3)]).toEqual([['reboot'], [expect.stringContaining('is being restarted')]])
 })
 
+test('on a topic that strangers can read, not even Acknowledge acts, and its key is kept', async () => {
+  const { phone, press } = await ring(die, { buttons: 'acknowledge' })
+  phone.isPrivate = false
+  await press('Acknowledge')
+  phone.isPrivate = true
+  await press('Acknowledge')
+  expect(phone.answers).toEqual([expect.stringMatching(/Anyone can read/), expect.stringMatching(/^Acknowledged/)])
+})
+
 /** After a start, a reset waits for a minute of readings. The watchdog is killed again in that minute. */
 async function interruptWaitingPress({ forgetsReadPresses }) {
   const night = await ring(hang)
