@@ -12,7 +12,8 @@ async function open(policy: Partial<AlertPolicy> = {}) {
   const waiting: Press[] = []
   const read = vi.fn(async () => ({ ok: true, presses: waiting.splice(0) }))
   const answer = vi.fn(async (_text: string) => ({ ok: true }) as const)
-  const chat = Object.assign(bench.channel('chat'), { presses: { minIntervalMs: MINUTE, read } })
+  const presses = { minIntervalMs: MINUTE, read, checkPrivacy: async () => ({ ok: true }) }
+  const chat = Object.assign(bench.channel('chat'), { presses })
   const getKey = () => chat.requests[0]?.buttons?.[0]?.key ?? ''
   async function press(id: string, key = getKey(), ageMs = 0) {
     waiting.push({ id, key, ageMs, answer, confirmReceipt: async () => {} })
