@@ -5,6 +5,7 @@ import { listAccounts } from '../../src/app/access/manage-accounts.ts'
 import { ConfigurationDraft } from '../../src/app/setup/draft.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import type { SetupOptions } from '../../src/cli/setup/options.ts'
+import { generateTopic } from '../../src/drivers/channels/ntfy/driver.ts'
 import { type ChannelEmulator, ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
 import { DiscordEmulator } from '../../src/lab/servers/channels/discord.ts'
 import { NtfyEmulator } from '../../src/lab/servers/channels/ntfy.ts'
@@ -43,7 +44,7 @@ describe('setup notifications', () => {
     const { exit, output } = await site.setup('notifications', {}, [
       ['Discord webhook', `${webhook}x`],
       ['What next', 'edit'],
-      ['Discord webhook', `${await serve(ntfy)}/my-topic`],
+      ['Discord webhook', `${await serve(ntfy)}/${generateTopic()}`],
       ['Which service', 'ntfy'],
       ['Did your phone sound', 'lost'],
       ['What next', 'other'],
@@ -407,7 +408,7 @@ describe('setup page', () => {
     expect(await change({ listen: 'network', pagePort: 8003 })).toBe('https://watchdog.example.org')
   })
 
-  test('http.url is only suggested where it would lock out a local Prometheus', async () => {
+  test('http.url is only suggested where it would lock out a local script', async () => {
     const site = await SetupSite.open()
     writeFileSync(
       site.file,

@@ -81,7 +81,10 @@ export function setupCommand(cli: Cli): Command {
     .option('--agent-privileges', 'undo --no-agent-privileges')
     .option('--no-agent-privileges', 'do without guest agents; before Proxmox VE 9, access to them is root in the VMs')
     .optionsGroup('Notifications:')
-    .option('--channel-file <file>', 'a Discord webhook, Slack webhook, ntfy topic or other notification channel URL')
+    .option(
+      '--channel-file <file>',
+      'a Discord webhook, Slack webhook, random ntfy topic or other notification channel URL',
+    )
     .option(
       '--channel-type <type>',
       'the channel type (ntfy, discord, slack or webhook), if it cannot be detected from the URL',

@@ -73,8 +73,9 @@ deepTest('what only `config check`, the audit or the report finds is in the stat
   for (const id of found) expect(printed.split(`[${id}]`), id).toHaveLength(2)
 
   const anonymous = await ask(async (daemon) => {
-    const app = createTcpApp({ daemon, access: { settings: () => ({ read: 'open' }) } })
-    return (await app.request(ROUTES.status.path)).json()
+    const access = { settings: () => ({ read: 'everybody' }), logins: async () => ({ identify: () => ({}) }) }
+    const incoming = { socket: { remoteAddress: '192.0.2.9' }, headers: {} }
+    return (await createTcpApp({ daemon, access }).request(ROUTES.status.path, {}, { incoming })).json()
   })
   expect([anonymous.hosts.length, anonymous.inspectedRisks]).toEqual([3, undefined])
 })
