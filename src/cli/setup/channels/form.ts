@@ -92,7 +92,7 @@ export class ChannelForm {
     if (topic !== undefined)
       this.#dialogue.print('plain', 'Whoever guessed that topic could read every message, so it is not used.')
     await helpSubscribe(this.#dialogue, server, this.#newTopic)
-    return replaceTopic(answer, guessable, this.#newTopic)
+    return { ...answer, address: replaceTopic(answer.address, server, this.#newTopic) }
   }
 
   async #askForNtfy(): Promise<ChannelAnswer> {
@@ -104,7 +104,7 @@ export class ChannelForm {
     }
     const server = url.origin + url.pathname.replace(/\/$/, '')
     await helpSubscribe(this.#dialogue, server, this.#newTopic)
-    return replaceTopic({ address: url.href, type: 'ntfy' }, { server }, this.#newTopic)
+    return { address: replaceTopic(url.href, server, this.#newTopic), type: 'ntfy' }
   }
 
   async #identifyService(input: string): Promise<ChannelAnswer> {

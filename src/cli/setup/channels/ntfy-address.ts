@@ -2,7 +2,9 @@ import { parseChannelUrl } from '../../../app/alerting/url-notifier.ts'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { hasLogin, type NtfySettings, ntfyDriver } from '../../../drivers/channels/ntfy/driver.ts'
 import { isGeneratedTopic, tryRevealTopic } from '../../../drivers/channels/ntfy/topics.ts'
-import type { ChannelAnswer } from './form.ts'
+
+/** A channel's URL, and the service behind it if it is an HTTP address. */
+type Answer = { readonly address: string; readonly type?: string }
 
 /** `topic` is undefined if an address names only the server. */
 export type NtfyAddress = { readonly server: string; readonly topic?: string | undefined }
@@ -18,12 +20,12 @@ export function toNtfyAddress({ server, topic }: NtfySettings): NtfyAddress {
 }
 
 /** Returns the server and topic of an ntfy address that has neither a login nor a random topic. */
-export function findGuessableAddress(answer: ChannelAnswer): NtfyAddress | undefined {
+export function findGuessableAddress(answer: Answer): NtfyAddress | undefined {
   const found = findAddressWithoutLogin(answer)
   return isGeneratedTopic(found?.topic ?? '') ? undefined : found
 }
 
-function findAddressWithoutLogin({ address, type }: ChannelAnswer): NtfyAddress | undefined {
+function findAddressWithoutLogin({ address, type }: Answer): NtfyAddress | undefined {
   if (type === 'ntfy') {
     const url = new URL(address)
     return url.password === '' ? splitTopicUrl(url) : undefined
@@ -34,9 +36,9 @@ function findAddressWithoutLogin({ address, type }: ChannelAnswer): NtfyAddress 
   return hasLogin(settings) ? undefined : toNtfyAddress(settings)
 }
 
-/** Returns the answer with `topic` in place of its own. The other settings of its URL stay. */
-export function replaceTopic(answer: ChannelAnswer, { server }: NtfyAddress, topic: string): ChannelAnswer {
-  const url = new URL(answer.address)
+/** Returns the address with `topic` in place of its own. Its other settings stay. */
+export function replaceTopic(address: string, server: string, topic: string): string {
+  const url = new URL(address)
   url.pathname = `${new URL(server).pathname.replace(/\/$/, '')}/${topic}`
-  return { ...answer, address: url.href }
+  return url.href
 }
