@@ -3,7 +3,7 @@
  * power from being cut; it never prevents an outlet from being turned on.
  */
 export const GUARDS = {
-  'host-alive': 'The host responded recently, so it will not be power-cycled.',
+  'host-alive': 'The host or one of its guests responded recently, so it will not be power-cycled.',
   'self-isolated':
     'No reference target responded to the last check: the problem may be the watchdog’s network, not the host.',
   storm: 'Too many hosts in the cluster are not responding, which suggests a shared cause such as a network failure.',
@@ -47,7 +47,7 @@ export const GUARDS = {
   'store-unavailable': 'The state database is not writable, so a power cycle could not be tracked safely.',
   'evidence-missing': 'There are not enough recent probe results to show that the host is down.',
   wedged:
-    'The host’s kernel responds, but its services do not. To power-cycle hosts in this state, set onWedged: cycle.',
+    'The host’s kernel or one of its guests responds, but its services do not. To power-cycle hosts in this state, set onWedged: cycle.',
   'not-leader': 'This instance is not the leader, or etcd cannot confirm that it is.',
   'former-leader': 'A former leader turned the outlet off, and may still turn it back on.',
   'seen-elsewhere': 'Another watchdog instance can still reach the host.',
@@ -120,7 +120,7 @@ export const EVENT_CODES = {
   'host-up': ['info', 'A host is responding.'],
   'host-silent': ['info', 'A host failed a check.'],
   'host-down': ['critical', 'A host is not responding to any probe.'],
-  'host-wedged': ['critical', 'A host’s kernel responds, but its services do not.'],
+  'host-wedged': ['critical', 'A host’s kernel or one of its guests responds, but its services do not.'],
   'host-shut-down': ['warning', 'A host was shut down cleanly, and the watchdog will leave it off.'],
   'host-starting': ['info', 'A host that was off appears to be starting, so it is given time to boot.'],
   'host-unknown': ['warning', 'There are no recent probe results for a host.'],

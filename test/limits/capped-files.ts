@@ -28,6 +28,7 @@ export const CAPPED = [
   'src/engine/alerting/alert-path.test.ts',
   'src/engine/alerting/delivery/channels.test.ts',
   'src/engine/alerting/delivery/relay.test.ts',
+  'src/engine/guests/witnesses/recorder.test.ts',
   'src/engine/alerting/delivery/stopping.test.ts',
   'src/engine/alerting/intake/muting.test.ts',
   'src/engine/alerting/problems/problems.test.ts',

@@ -27,8 +27,10 @@ export function findFailedReferenceCarrier(state: State, byHost: EvidenceByHost,
     .get(host.name)
     ?.some(({ says, proves }) => says === 'life' && (!hasUserlandProbe(state, host) || proves === 'userland'))
   if (isAlive !== false) return undefined
+  const peers = isLostToPeers(state, host, now)
+  if (!peers && hasNeighbourFallenSilentWith(state, host)) return undefined
   const isProven = provesOwnNetwork(state, host, {
-    peers: isLostToPeers(state, host, now),
+    peers,
     host: (other) => other !== host && hasReplied(byHost, other.name),
     device: ({ name }) => {
       const device = state.liveDevices[name]
@@ -40,6 +42,25 @@ export function findFailedReferenceCarrier(state: State, byHost: EvidenceByHost,
     },
   })
   return isProven ? host.name : undefined
+}
+
+/**
+ * Reports whether a UPS server on a machine of its own, in the host's subnet, became unreachable together with the host.
+ * A hang does not explain that, but a failed switch between them and the watchdog does.
+ */
+function hasNeighbourFallenSilentWith(state: State, host: HostPolicy): boolean {
+  const map = getDependencies(state)
+  const subnet = findHostSubnet(map, host)
+  const { lastLifeAt, failures = 0 } = state.liveHosts[host.name] ?? {}
+  if (failures === 0 || subnet === undefined || subnet === ROUTED) return false
+  const own = listServices(map, 'watchdog').flatMap(({ addresses }) => addresses)
+  return listServices(map, 'upsd').some(({ name, addresses, providers, unknownHosts }) => {
+    const { silentSince, reading } = state.liveUps[name] ?? {}
+    if (silentSince === undefined || reading?.hearing !== 'unreachable') return false
+    if (providers.length + unknownHosts.length > 0) return false
+    if (findSubnet(map, addresses) !== subnet || addresses.some((address) => own.includes(address))) return false
+    return lastLifeAt === undefined || Math.abs(elapsedMs(lastLifeAt, silentSince)) <= 2 * state.policy.intervalMs
+  })
 }
 
 /**

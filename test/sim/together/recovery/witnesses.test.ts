@@ -218,3 +218,19 @@ test('a guest under HA is never asked', async () => {
   await rig.measureCut()
   expect({ cuts: rig.cuts(), sent: rig.sent }).toEqual({ cuts: ['pve3'], sent: [] })
 })
+
+test('a node that carries the router is not cut if the UPS server beside it has fallen silent too', async () => {
+  const rig = await open({ router: 'guest', upses: 'one' })
+  rig.site.network.isSwitchDown = true
+  await rig.wait(20)
+  expect(rig.cuts()).toEqual([])
+})
+
+test.each([
+  ['beside it', 'outside'],
+  ['in one of its guests', 'guest'],
+] as const)('a hung node that carries the router is cut, with a UPS server %s', async (_, upsd) => {
+  const rig = await open({ router: 'guest', upses: 'one', upsd })
+  rig.site.act({ kind: 'hang', host: 'pve1' })
+  expect(await rig.wait(15, () => rig.cuts().length > 0)).toBe(true)
+})
