@@ -74,12 +74,33 @@ test('uninstall-check deletes a user that logs in with a password only if it has
   expect(await check()).toContain("pveum user delete 'mine@pve'")
 })
 
-test('uninstall-check takes only the watchdog’s roles from a person’s user', async () => {
-  const { site, check } = await connect({ tokenId: 'anna@pve!watchdog' })
-  site.access.users.set('anna@pve', { ...site.access.users.get('anna@pve'), comment: 'Anna' })
-  site.access.acl.push({ path: '/pool', type: 'user', ugid: 'anna@pve', roleid: 'Administrator', propagate: 1 })
+test.for([
+  ['root@pam', 'proxmox-watchdog', true],
+  ['anna@pve', 'Anna', true],
+  ['root@pam', undefined, false],
+] as const)('uninstall-check never deletes the login %s with the comment %s', async ([username, comment, canLogIn]) => {
+  const { site, check } = await connect()
+  site.access.users.set(username, { comment, password: 'its password', tokens: new Map() })
+  site.access.acl.push({ path: '/', type: 'user', ugid: username, roleid: 'ProxmoxWatchdogView', propagate: 1 })
+  const draft = new ConfigurationDraft(site.text())
+  draft.remove(['proxmox', 0, 'token'])
+  const file = site.secret(canLogIn ? 'its password' : 'outdated')
+  draft.set(['proxmox', 0, 'login'], { username, password: { file } })
+  writeFileSync(site.file, draft.text())
   const out = await check()
-  expect(out).toContain("pveum acl delete '/vms' --users 'anna@pve' --roles ProxmoxWatchdogGuests")
+  expect(out).toContain(canLogIn ? `pveum acl delete '/' --users '${username}'` : 'could not be read')
+  expect(out).not.toContain('user delete')
+})
+
+test.for([
+  ['anna@pve', 'Anna'],
+  ['watchdog@pve', undefined],
+])('uninstall-check takes only the watchdog’s roles from %s if a person has made it', async ([user, comment]) => {
+  const { site, check } = await connect({ tokenId: `${user}!watchdog` })
+  site.access.users.set(user, { ...site.access.users.get(user), comment })
+  site.access.acl.push({ path: '/pool', type: 'user', ugid: user, roleid: 'Administrator', propagate: 1 })
+  const out = await check()
+  expect(out).toContain(`pveum acl delete '/vms' --users '${user}' --roles ProxmoxWatchdogGuests`)
   expect(out).not.toMatch(/user delete|Administrator/)
 })
 

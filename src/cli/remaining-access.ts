@@ -44,17 +44,9 @@ async function listClusterAccess(cluster: Cluster): Promise<Item[]> {
   const where = `As root on one node of ${cluster.cluster}:`
   const removal = await readAccessRemoval(cluster)
   const items: Item[] = []
-  if (auth.kind === 'token') {
-    const [user = ''] = auth.id.split('!')
-    items.push([`The API token ${auth.id}. ${where}`, formatTokenRemoval(auth.id)])
-    if (removal?.otherTokens.length === 0) items.push(...listTokenUser(user, removal, where))
-  } else if (!removal?.otherTokens.length) {
-    items.push([
-      `The login ${auth.username}, unless it has other uses. ${where}`,
-      // The second command rewrites user.cfg, which drops the ACL entries of the user's tokens.
-      `pveum user delete ${shellQuote(auth.username)} && pveum user modify root@pam`,
-    ])
-  }
+  if (auth.kind === 'token') items.push([`The API token ${auth.id}. ${where}`, formatTokenRemoval(auth.id)])
+  const [user = ''] = auth.kind === 'token' ? auth.id.split('!') : [auth.username]
+  if (removal?.otherTokens.length === 0) items.push(...listUser(user, removal, where))
   items.push(...listKeptAccess(cluster, removal), ...listRoles(removal, where))
   if (ssh === undefined) return items
   // All nodes of a cluster share root's file.
@@ -66,7 +58,7 @@ async function listClusterAccess(cluster: Cluster): Promise<Item[]> {
 }
 
 /** A user that was not created for the watchdog may be a person's, so it loses only the watchdog's roles. */
-function listTokenUser(user: string, { isOwnUser, entries }: AccessRemoval, where: string): Item[] {
+function listUser(user: string, { isOwnUser, entries }: AccessRemoval, where: string): Item[] {
   const quotedUser = shellQuote(user)
   if (isOwnUser) return [[`The user ${user} and its permissions. ${where}`, `pveum user delete ${quotedUser}`]]
   const commands = entries.map(

@@ -9,7 +9,7 @@ import { asBoolean, asRow, asRows, asText, maybeNumber, maybeText, type Row } fr
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 
 const ACCOUNT_COMMENT = 'proxmox-watchdog'
-const DEFAULT_USER = 'watchdog@pve'
+const ROOT_USER = 'root@pam'
 const TOKEN_PATH = '/access/users/{userid}/token/{tokenid}'
 const WATCHDOG_ROLE_PATTERN = /^ProxmoxWatchdog(?:View|Nodes|Guests|Storages|Ha)$/
 
@@ -45,7 +45,7 @@ export function hasToken(state: AccessState, id: string): boolean {
 export type AccessRemoval = {
   /** The user's other tokens. They are limited to the user's permissions, so the user keeps those. */
   readonly otherTokens: readonly string[]
-  /** Whether the user was created for the watchdog. */
+  /** Whether the user has the comment that `setup`, the installer and `proxmox role` give to one that they create. */
   readonly isOwnUser: boolean
   /** The user's ACL entries with the watchdog's roles, unless another token needs them. */
   readonly entries: readonly { readonly path: string; readonly role: string }[]
@@ -64,7 +64,7 @@ export function planAccessRemoval(state: AccessState, id: string): AccessRemoval
   const { removed = [], kept = [] } = Object.groupBy(ownEntries, ({ ugid }) => (isLeaving(ugid) ? 'removed' : 'kept'))
   return {
     otherTokens,
-    isOwnUser: user === DEFAULT_USER || account.comment === ACCOUNT_COMMENT,
+    isOwnUser: user !== ROOT_USER && account.comment === ACCOUNT_COMMENT,
     entries: removed
       .filter(({ ugid }) => ugid === user)
       .map(({ path, roleid }) => ({ path: asText(path), role: asText(roleid) })),
