@@ -134,15 +134,22 @@ export class Installation {
     }
   }
 
-  /** Stores a secret or certificate and returns its path. A file that already has this content is reused. */
+  /**
+   * Stores a secret or certificate and returns its path. A file with this content is reused if this run has added it or
+   * the configuration refers to it. Any other may belong to a run that has not saved yet, and that would delete it.
+   */
   addFile(name: string, content: string): string {
     const text = `${content.replace(/\n+$/, '')}\n`
     const [, stem = name, extension = ''] = /^(.*)(\.pem)$/.exec(name) ?? []
     this.ensureSecretsDirectory()
     const secretPath = (file: string) => join(this.secretsDirectory, file)
     const files = readdirSync(this.secretsDirectory)
-    const existingFile = files.find((file) => file.startsWith(stem) && readFileSync(secretPath(file), 'utf8') === text)
-    if (existingFile !== undefined) return secretPath(existingFile)
+    const candidates = files.filter((file) => file.startsWith(stem)).map(secretPath)
+    const existingFile = [
+      ...this.#selectReferenced(candidates, this.original ?? ''),
+      ...candidates.filter((path) => this.#addedFiles.includes(path)),
+    ].find((path) => readFileSync(path, 'utf8') === text)
+    if (existingFile !== undefined) return existingFile
     const path = secretPath(findUnusedName(stem, (candidate) => files.includes(candidate + extension)) + extension)
     this.#addedFiles.push(path)
     writeFileSync(path, text, { flag: 'wx', mode: 0o600, flush: true })
@@ -153,9 +160,7 @@ export class Installation {
   /** Returns a rollback function, which deletes the files that `addFile` has created since this checkpoint. */
   checkpoint(): () => void {
     const { length } = this.#addedFiles
-    return () => {
-      for (const path of this.#addedFiles.splice(length)) rmSync(path, { force: true })
-    }
+    return () => this.#removeUnused(this.#addedFiles.splice(length))
   }
 
   ensureSecretsDirectory(): void {
@@ -175,8 +180,7 @@ export class Installation {
 
   /** Returns the files added by `addFile` whose paths appear in the given configuration text. */
   listReferencedFiles(text: string): readonly string[] {
-    const json = JSON.stringify(readDocument(text, this.file).document?.data ?? null)
-    return this.#addedFiles.filter((path) => json.includes(JSON.stringify(path)))
+    return this.#selectReferenced(this.#addedFiles, text)
   }
 
   /** Reports whether the configuration file has been modified since it was read. */
@@ -215,12 +219,25 @@ export class Installation {
     this.#writtenText = undefined
   }
 
-  /** Removes the files created by `addFile`, except those that the committed configuration refers to. */
+  /** Removes the files created by `addFile`, except those that a saved configuration refers to. */
   discard(): void {
-    const usedFiles = this.#writtenText === undefined ? [] : this.listReferencedFiles(this.#writtenText)
-    for (const path of this.#addedFiles.splice(0)) if (!usedFiles.includes(path)) rmSync(path, { force: true })
+    this.#removeUnused(this.#addedFiles.splice(0))
     if (existsSync(this.secretsDirectory) && readdirSync(this.secretsDirectory).length === 0)
       rmdirSync(this.secretsDirectory)
+  }
+
+  #selectReferenced(paths: readonly string[], text: string): readonly string[] {
+    const json = JSON.stringify(readDocument(text, this.file).document?.data ?? null)
+    return paths.filter((path) => json.includes(JSON.stringify(path)))
+  }
+
+  /** Someone else may have saved the configuration meanwhile. If it cannot be read, it may need any of the files. */
+  #removeUnused(paths: readonly string[]): void {
+    if (paths.length === 0) return
+    const saved = existsSync(this.file) ? readConfigurationFile(this.file) : undefined
+    if (saved?.ok === false) return
+    const used = [saved?.text, this.#writtenText].flatMap((text) => this.#selectReferenced(paths, text ?? ''))
+    for (const path of paths) if (!used.includes(path)) rmSync(path, { force: true })
   }
 
   #replaceConfiguration(content: Buffer): void {
