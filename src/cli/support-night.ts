@@ -67,11 +67,13 @@ async function buildOffline(
   const query = { sinceWallMs: sinceMs, limit: MAX_SUPPORT_EVENTS }
   const history = readStoppedWatchdog(client, failure, (state) => state.events(query))
   if (!history.ok) return history
+  const stored = readStoppedWatchdog(client, failure, (state) => state.load())
   const directory = dirname(client.path)
   const loaded = loadCliConfiguration(cli)
   const sources = {
     recordings: new RecordingFolder(directory),
     events: history.events.toReversed(),
+    snapshot: stored.ok ? stored.snapshot : undefined,
     configuration: loaded.ok ? loaded.configuration : undefined,
   }
   cli.terminal.err('The watchdog is not running, so the file has no current state and no journals.')

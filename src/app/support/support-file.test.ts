@@ -187,6 +187,36 @@ test('the reason for an order is hidden, and the names in it are replaced if sen
   expect(await exportOrder(true)).toEqual({ ...order, by: 'web:user-1', reason: 'user-1 has the key' })
 })
 
+const APPLICATION = { id: '3000', protocol: 'http', port: 3000, path: '/', origin: 'added' }
+const withApplication = (record: object) => ({ guestApplications: { 'home/lxc/130': record } })
+const TITLED = withApplication({ applications: [APPLICATION], titleNames: { 3000: 'Family Diary' } })
+const NAMED = withApplication({ applications: [{ ...APPLICATION, name: 'Family Diary' }] })
+const CONFIGURED = `
+hosts: [{ name: pve1, address: 192.0.2.1 }]
+proxmox: [{ endpoints: [{ url: 'https://192.0.2.1:8006' }], token: { id: 'a@pve!b', secret: { env: T } } }]
+applications: { guests: [{ vmid: 130, checks: [{ port: 3000, name: Family Diary }] }] }`
+
+test.each<[string, object, object?]>([
+  ['its page’s title', { current: { state: TITLED } }],
+  ['the owner’s choice', { current: { state: NAMED } }],
+  ['the state of a stopped watchdog', { snapshot: TITLED }],
+  ['a recorded decision', {}, { state: NAMED }],
+  ['the configuration', loadConfiguration({ file: 'config.yaml', text: CONFIGURED, env: {} })],
+])('the name that an application has from %s is replaced in sentences', async (_, sources, recording) => {
+  const events = [{ id: 1, sentence: 'Family Diary (port 3000) is down.' }]
+  const text = await exportText({ ...sources, events: events as never }, recording, 'action', true)
+  expect(JSON.parse(text).events[0].sentence).toBe('application-1 (port 3000) is down.')
+  expect(text).not.toContain('Diary')
+})
+
+test('the guest’s ID and the port in the alert of an application are kept, also in sentences', async () => {
+  const alerts = { 'PveApplicationDown/home/130/3000': { subject: 'home/130/3000' } }
+  const sources = { current: { state: { alerts } }, events: [{ id: 1, sentence: 'Port 3000 of 130 is closed.' }] }
+  const { current, events } = JSON.parse(await exportText(sources as never, undefined, 'action', true))
+  expect(current[0].state.alerts).toEqual({ 'PveApplicationDown/name-1/130/3000': { subject: 'name-1/130/3000' } })
+  expect(events[0].sentence).toBe('Port 3000 of 130 is closed.')
+})
+
 test('a number or an object in the place of a name is not exported', async () => {
   const events = [{ id: 1, host: 4711, sentence: { green: 4711 }, facts: 4711 }]
   expect(await exportText({ events: events as never })).not.toMatch(MARKS)

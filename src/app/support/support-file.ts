@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises'
 import type { Configuration } from '../../config/configuration.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import type { Policy } from '../../core/state/policy.ts'
-import type { State } from '../../core/state/types.ts'
+import type { Snapshot, State } from '../../core/state/types.ts'
 import { type AnyRule, keep, keys, type Rule, text, writeAllowed } from '../../core/support/field-rules.ts'
 import { NAME_KINDS, type NameKind, Pseudonyms } from '../../core/support/pseudonyms.ts'
 import {
@@ -19,6 +19,7 @@ import type { Instant } from '../../core/time.ts'
 import type { StoredEvent, SupportRequest } from '../../ports/daemon.ts'
 import type { Recording, RecordingFolder } from '../../store/recordings.ts'
 import { VERSION } from '../../version.ts'
+import { listConfiguredApplicationNames, listStoredApplicationNames } from './application-names.ts'
 import { writeConfiguration } from './configuration-fields.ts'
 import type { RecordedMessage } from './recorder.ts'
 
@@ -31,6 +32,8 @@ export type SupportSources = {
   readonly events: readonly StoredEvent[]
   readonly configuration?: Configuration
   readonly current?: { readonly at: Instant; readonly state: State }
+  /** The stored state of a stopped watchdog. It is not exported, and only tells the names of the applications. */
+  readonly snapshot?: Snapshot | undefined
   readonly clusters?: readonly ClusterModel[]
   readonly journals?: readonly Journal[]
 }
@@ -86,6 +89,7 @@ export async function buildSupportFile(sources: SupportSources, request: Support
     const value = await sources.recordings.read(recording).catch(() => undefined)
     if (value === undefined) return undefined
     await writer.registerNamesIn(value, rule)
+    writer.pseudonyms.register('application', listStoredApplicationNames((value as Partial<RecordedDecision>).state))
     return writer.write(value, rule, { withSentences, policy: findPolicy(value as Partial<RecordedDecision>) })
   }
   const byNumber = (a: Recording, b: Recording) => a.number - b.number
@@ -142,7 +146,7 @@ class SectionWriter {
   readonly #leftOut: Partial<Record<Section, number>> = {}
   #pieceCount = 0
 
-  async registerNames({ current, configuration, clusters = [] }: SupportSources): Promise<void> {
+  async registerNames({ current, snapshot, configuration, clusters = [] }: SupportSources): Promise<void> {
     const register = (kind: NameKind, items: readonly { readonly name: string }[] = []) =>
       this.pseudonyms.register(
         kind,
@@ -153,6 +157,10 @@ class SectionWriter {
     register('device', configuration?.powerDevices)
     register('channel', [...(configuration?.alerting.channels ?? []), ...(configuration?.alerting.heartbeats ?? [])])
     for (const { guests } of clusters) register('guest', guests)
+    this.pseudonyms.register('application', [
+      ...listStoredApplicationNames(current?.state ?? snapshot),
+      ...(configuration === undefined ? [] : listConfiguredApplicationNames(configuration)),
+    ])
   }
 
   /** Registers the names in a value, so that they are recognized in every sentence that is written afterwards. */

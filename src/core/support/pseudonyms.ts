@@ -6,6 +6,7 @@ export const NAME_KINDS = [
   'host',
   'cluster',
   'guest',
+  'application',
   'storage',
   'device',
   'ups',

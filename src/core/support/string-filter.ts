@@ -8,8 +8,11 @@ import { ACTION_KEY } from './state-fields.ts'
 
 /** The words that the program puts before a name to make a key, as in `outlet:strip/2` and `web:anna`. */
 const KEY_PREFIX = /^(?:outlet|orphan|reference|guest|node|boot|reboot|cli|web|token|proxy|openid):/
-/** Matches one part of a key. The group is set for a guest's ID, which has to match the number in other fields. */
-const KEY_PART = /((?:qemu\/|lxc\/|vm:|ct:)\d{3,9}(?![^/]))|[^/]+/g
+/**
+ * Matches one part of a key. The group is set for a guest's ID, which has to match the number in other fields. In the
+ * subject of an application, as in `main/130/3000`, it includes the port.
+ */
+const KEY_PART = /((?:(?:qemu\/|lxc\/|vm:|ct:)\d{3,9}|(?<=\/)\d{3,9}\/\d{1,5})(?![^/]))|[^/]+/g
 
 export type StringFilterOptions = {
   readonly withSentences?: boolean
