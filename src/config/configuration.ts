@@ -2,6 +2,7 @@ import { dirname, resolve as resolvePath } from 'node:path'
 import { isRecord } from '../core/json.ts'
 import type { LivenessLevel } from '../core/state/features/evidence.ts'
 import type { DeviceRef } from '../core/state/features/power.ts'
+import { MINUTE_MS } from '../core/time.ts'
 import type { Variables } from '../core/variable-advice.ts'
 import { resolveAlerting } from './alerting.ts'
 import type { ConfigFinding } from './checks/finding.ts'
@@ -96,7 +97,7 @@ export function buildConfiguration(
     pair: parsed.pair && withAbsoluteTlsPaths(parsed.pair, toAbsolute),
     recovery: {
       ...recovery,
-      bootGraceMs: recovery.bootGraceMs ?? recovery.offHoldMs,
+      bootGraceMs: recovery.bootGraceMs ?? getDefaultBootGraceMs(recovery.offHoldMs),
       startupGraceMs: recovery.startupGraceMs ?? rounds.intervalMs * rounds.failureThreshold,
     },
     references: parsed.references.map(({ probes, ...reference }, index) => {
@@ -129,6 +130,11 @@ function withAbsoluteTlsPaths(
   return { ...pair, tls: Object.fromEntries(Object.entries(pair.tls).map(([key, path]) => [key, toAbsolute(path)])) }
 }
 
+/** A short off time says nothing about how long a host needs to boot. */
+function getDefaultBootGraceMs(offHoldMs: number): number {
+  return Math.max(offHoldMs, 10 * MINUTE_MS)
+}
+
 function toHostConfiguration(
   host: ParsedFile['hosts'][number],
   recovery: ParsedFile['recovery'],
@@ -144,7 +150,7 @@ function toHostConfiguration(
      */
     levels: levels as readonly (readonly DeviceRef[])[],
     offHoldMs,
-    bootGraceMs: bootGraceMs ?? recovery.bootGraceMs ?? offHoldMs,
+    bootGraceMs: bootGraceMs ?? recovery.bootGraceMs ?? getDefaultBootGraceMs(offHoldMs),
     onWedged: onWedged ?? recovery.onWedged,
     ...rest,
   } as const

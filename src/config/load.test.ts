@@ -60,16 +60,18 @@ recovery: { offHold: 2m }
 hosts:
   - { name: a, address: 10.0.0.1 }
   - { name: b, address: 10.0.0.2, offHold: 30s, onWedged: cycle }
-  - { name: c, address: 10.0.0.3, bootGrace: 20m }
+  - { name: c, address: 10.0.0.3, bootGrace: 1m }
+  - { name: d, address: 10.0.0.4, offHold: 15m }
 `,
     )
-    expect(configuration.recovery).toMatchObject({ bootGraceMs: 120_000, startupGraceMs: 60_000 })
+    expect(configuration.recovery).toMatchObject({ bootGraceMs: 600_000, startupGraceMs: 60_000 })
     expect(
       configuration.hosts.map(({ offHoldMs, bootGraceMs, onWedged }) => [offHoldMs, bootGraceMs, onWedged]),
     ).toEqual([
-      [120_000, 120_000, 'alert'],
-      [30_000, 30_000, 'cycle'],
-      [120_000, 1_200_000, 'alert'],
+      [120_000, 600_000, 'alert'],
+      [30_000, 600_000, 'cycle'],
+      [120_000, 60_000, 'alert'],
+      [900_000, 900_000, 'alert'],
     ])
   })
 

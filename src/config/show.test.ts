@@ -20,7 +20,7 @@ ${POWER_STRIP_YAML}hosts:
   expect(shown).toContain('interval: 20s # from CHECK_INTERVAL')
   expect(shown).toContain('password: { env: KASA_PASSWORD } # from KASA_PASSWORD')
   expect(shown).toContain('failureThreshold: 3 # default')
-  expect(shown).toContain('bootGrace: 10m # default: offHold')
+  expect(shown).toContain('bootGrace: 10m # default: offHold, and at least 10m')
   expect(shown).not.toContain('hunter2')
   // The output spells the defaults out, so it leaves no repair to be offered, and needs no variable.
   expect(load(shown).configuration).toEqual({ ...loaded.configuration, undecidedRepairs: [], variables: undefined })

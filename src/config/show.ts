@@ -136,7 +136,8 @@ function addComputedDefaults(
   for (const [key, ms] of Object.entries(computedDefaults)) {
     if (section[key] !== undefined) continue
     section[key] = formatDuration(ms)
-    const annotation = key === 'bootGrace' ? 'default: offHold' : 'default: interval multiplied by failureThreshold'
+    const annotation =
+      key === 'bootGrace' ? 'default: offHold, and at least 10m' : 'default: interval multiplied by failureThreshold'
     remarks.push({ path: ['recovery', key], annotation })
   }
   // Paths are made absolute, because the output may be saved in a different directory than the original file.

@@ -64,7 +64,6 @@ test.each<[RiskCode, Environment, RegExp]>([
     /CHECK_INTERVAL or FAILURE_THRESHOLD/,
   ],
   ['off-hold-short', { ...SWITCHING, BOOT_WAIT_TIME: '2' }, /^Set BOOT_WAIT_TIME to `10s` or more\.$/],
-  ['boot-grace-short', { ...SWITCHING, BOOT_WAIT_TIME: '60' }, /^Raise BOOT_WAIT_TIME /],
   ['day-limit-first', { ...SWITCHING, MAX_POWER_CYCLES: '20' }, /^Lower MAX_POWER_CYCLES\./],
   ['address-mistyped', { HOSTS: 'pve1=192.0.2.1O' }, /^Write 192\.0\.2\.10 in HOSTS\.$/],
 ])('without a file, the advice for %s names its variable or asks for a file', (code, env, expected) => {

@@ -62,7 +62,8 @@ export const ENVIRONMENT_VARIABLES = [
   {
     name: 'BOOT_WAIT_TIME',
     configKey: '`recovery.offHold`',
-    description: 'How long the power stays off in a power cycle. It is also the default for `recovery.bootGrace`.',
+    description:
+      'How long the power stays off in a power cycle. A host then has as long to boot, and at least ten minutes.',
     example: '600',
   },
   {

@@ -75,7 +75,7 @@ export const recoverySchema = section({
   bootGraceMs: bootGraceSchema()
     .optional()
     .describe(
-      'How long a host may take to boot after it is turned on or after a power failure. Default: the value of `offHold`.',
+      'How long a host may take to boot after it is turned on or after a power failure. Default: `10m`, or `offHold` if that is longer.',
     ),
   startupGraceMs: duration(0, DAY_MS)
     .optional()

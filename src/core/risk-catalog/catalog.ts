@@ -72,8 +72,6 @@ export const RISK_CATALOG = {
       severity: 'warning',
       remedy:
         'Raise `recovery.bootGrace` above the longest boot time that you have seen, including file system checks.',
-      remedyWithoutFile:
-        'Raise BOOT_WAIT_TIME above the longest boot time that you have seen, including file system checks. The power then stays off as long, unless a configuration file sets `recovery.bootGrace` instead.',
     },
     'off-hold-short': { severity: 'warning', remedy: 'Set `recovery.offHold` to `10s` or more.' },
     'day-limit-first': {
