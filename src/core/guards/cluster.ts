@@ -81,9 +81,11 @@ function checkBootingAfterSelfFence(context: GuardContext): string | undefined {
     : undefined
 }
 
-function checkRebooting({ host, now, presence: { rebootsUntil } }: GuardContext): string | undefined {
-  if (rebootsUntil === undefined) return undefined
-  return `${host.name} is rebooting, and has another ${formatDurationText(elapsedMs(now, rebootsUntil))} to come back.`
+function checkRebooting({ host, now, presence: { rebootsUntil, firmwareUntil } }: GuardContext): string | undefined {
+  if (rebootsUntil !== undefined)
+    return `${host.name} is rebooting, and has another ${formatDurationText(elapsedMs(now, rebootsUntil))} to come back.`
+  if (firmwareUntil === undefined) return undefined
+  return `${host.name} may be updating its firmware after its reboot, and has another ${formatDurationText(elapsedMs(now, firmwareUntil))} to come back.`
 }
 
 type ViewCheck = (view: ClusterPeerStatus, context: GuardContext) => string | undefined

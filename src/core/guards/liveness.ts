@@ -3,7 +3,7 @@ import { describeGuestReply } from '../evidence/guest-replies.ts'
 import { isLostBesideCarrier, isRouteToHostInDoubt } from '../evidence/own-network.ts'
 import { formatDurationText, formatList } from '../format.ts'
 import { findPowerRestoration } from '../power/presence/presence.ts'
-import { findSlowBootMs } from '../queries/boot-time.ts'
+import { findSlowBootMs, getRestartWaitMs } from '../queries/boot-time.ts'
 import { getSelfResetWaitMs } from '../queries/hardware-timer.ts'
 import { getRescueWaitMs } from '../queries/network-rescue.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
@@ -22,6 +22,7 @@ export const livenessGuards: readonly Guard[] = [
   { code: 'startup-grace', purposes: ['recovery', 'update'], check: checkStartupGrace },
   { code: 'boot-grace', purposes: RECOVERY_ONLY, check: checkBootGrace },
   { code: 'boot-grace', purposes: RECOVERY_ONLY, check: checkBootingAfterBlackout },
+  { code: 'boot-grace', purposes: RECOVERY_ONLY, check: checkMeasuredBoot },
   { code: 'boot-grace', purposes: RECOVERY_ONLY, check: checkMeteredRestart },
   { code: 'network-rescue', purposes: RECOVERY_ONLY, check: checkNetworkRescueDelay },
   { code: 'self-reset', purposes: RECOVERY_ONLY, check: checkSelfResetDelay },
@@ -123,11 +124,24 @@ function checkBootingAfterBlackout({ state, now, host, liveHostState }: GuardCon
   return `${host.name} may be booting after a blackout, because ${restoration.description} ${formatDurationText(agoMs)} ago. It has another ${formatDurationText(host.bootGraceMs - agoMs)} to boot.`
 }
 
+/**
+ * A host that restarts by itself is as silent as one that hangs. The wait begins only once with each verdict, so a boot
+ * loop is still recovered.
+ */
+function checkMeasuredBoot({ state, now, host, liveHostState, presence }: GuardContext): string | undefined {
+  if (liveHostState?.verdict !== 'down') return undefined
+  // An earlier process may have seen the host fail.
+  const downSince = liveHostState.lastLifeAt === undefined ? presence.since : liveHostState.verdictSince
+  const waitMs = getRestartWaitMs(state, host)
+  const remainingMs = waitMs === 0 ? 0 : waitMs - elapsedSinceMs(state, downSince, now)
+  if (remainingMs <= 0) return undefined
+  return `${host.name} may be restarting by itself, and is known to boot slowly. It has another ${formatDurationText(remainingMs)} to boot.`
+}
+
 /** Gives a host one measured boot if its meter has shown that it is restarting by itself. */
 function checkMeteredRestart({ state, now, host, record: { restartSeenAt } }: GuardContext): string | undefined {
   if (restartSeenAt === undefined) return undefined
-  const waitMs = Math.min(findSlowBootMs(state, host) ?? 0, host.bootGraceMs)
-  const remainingMs = waitMs - elapsedSinceMs(state, restartSeenAt, now)
+  const remainingMs = (findSlowBootMs(state, host) ?? 0) - elapsedSinceMs(state, restartSeenAt, now)
   if (remainingMs <= 0) return undefined
   return `${host.name} may be restarting by itself, because its power draw has changed to that of its last boot. It has another ${formatDurationText(remainingMs)} to boot.`
 }

@@ -18,9 +18,9 @@ export function announceCut(draft: Draft, host: HostPolicy): void {
   const { state, now } = draft
   const { name, bootGraceMs } = host
   const liveHost = state.liveHosts[name]
-  const { rebootsUntil } = getPresence(state, host, now)
-  if (liveHost?.verdict !== 'down' || liveHost.isCutAnnounced || rebootsUntil === undefined) return
-  const remainingMs = elapsedMs(now, rebootsUntil)
+  const { rebootsUntil, firmwareUntil } = getPresence(state, host, now)
+  if (liveHost?.verdict !== 'down' || liveHost.isCutAnnounced) return
+  const remainingMs = Math.max(elapsedMs(now, rebootsUntil ?? now), elapsedMs(now, firmwareUntil ?? now))
   // The boot grace includes the shutdown, and the measured boot does not.
   const silentMs = liveHost.lastLifeAt === undefined ? bootGraceMs - remainingMs : elapsedMs(liveHost.lastLifeAt, now)
   const isPastBoot = silentMs > (findMeasuredBootMs(state, name) ?? 0)

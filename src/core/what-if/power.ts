@@ -10,6 +10,7 @@ import { GUARD_REASON_CLAUSES } from '../guards/reasons.ts'
 import { getRecoveryOffTimeMs } from '../operations/first-cut.ts'
 import { firstUsableDeviceLevel } from '../power/level.ts'
 import { isAlive, METER_SETTLE_MS } from '../power/presence/presence.ts'
+import { getRestartWaitMs } from '../queries/boot-time.ts'
 import { describeSelfReset, getSelfResetWaitMs } from '../queries/hardware-timer.ts'
 import { getRescueWaitMs } from '../queries/network-rescue.ts'
 import { findLatestRecoveryProof, lastMeasuredMs } from '../queries/proofs.ts'
@@ -172,7 +173,12 @@ function buildEvidence(host: string, channel: string, outcome: ProbeOutcome, at:
 
 /** Returns how long recovery waits for a host to help itself, or for the meter of a spare to show that it has failed. */
 function getWaitMs(state: State, host: HostPolicy): number {
-  return Math.max(getRescueWaitMs(state, host), getSelfResetWaitMs(state, host), host.mayBeOff ? METER_SETTLE_MS : 0)
+  return Math.max(
+    getRescueWaitMs(state, host),
+    getSelfResetWaitMs(state, host),
+    getRestartWaitMs(state, host),
+    host.mayBeOff ? METER_SETTLE_MS : 0,
+  )
 }
 
 function markDown(draft: Draft, host: HostPolicy): void {

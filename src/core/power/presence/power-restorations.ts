@@ -1,7 +1,7 @@
 import { findUpsHostPolicy } from '../../queries/supply.ts'
 import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { StoredUpsState } from '../../state/features/ups.ts'
-import { getClusterFeeds, getHostRecord, getMeta } from '../../state/initial.ts'
+import { getClusterFeeds, getHostRecord, getMeta, getRoundState } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import { listHostOutlets } from '../../state/policy-index.ts'
 import type { State } from '../../state/types.ts'
@@ -90,18 +90,20 @@ function listCompanionBoots({ policy, liveHosts, hosts, feeds }: State, host: Ho
 /**
  * Returns the times at which the host's outlets began to count their time on again, just after its last reply. This
  * shows a blackout that ended between two polls of the device. Later times are ignored, so a device that keeps
- * restarting cannot delay recovery for ever.
+ * restarting cannot delay recovery for ever. If this process has never seen the host, any time up to its start counts,
+ * because an earlier process may have power-cycled the host and left no state.
  */
-function listOutletRestarts({ policy, liveHosts, liveDevices }: State, host: HostPolicy): readonly PowerRestoration[] {
+function listOutletRestarts(state: State, host: HostPolicy): readonly PowerRestoration[] {
+  const { policy, liveHosts, liveDevices } = state
   const lastLifeAt = liveHosts[host.name]?.lastLifeAt
   const restarts: PowerRestoration[] = []
   for (const outlets of host.levels) {
     for (const { device, outlet } of outlets) {
       const reading = liveDevices[device]?.readings[outlet]
-      if (lastLifeAt === undefined || reading?.onForMs === undefined) continue
+      if (reading?.onForMs === undefined) continue
       const at = addMs(reading.at, -reading.onForMs)
-      const gapMs = elapsedMs(lastLifeAt, at)
-      const isTogether = gapMs > 0 && gapMs <= policy.intervalMs + policy.deviceCheckMs
+      const gapMs = elapsedMs(lastLifeAt ?? getRoundState(state).startedAt, at)
+      const isTogether = (lastLifeAt === undefined || gapMs > 0) && gapMs <= policy.intervalMs + policy.deviceCheckMs
       if (isTogether) restarts.push({ at, description: 'its outlet got power again' })
     }
   }

@@ -28,7 +28,7 @@ import {
   type Sign,
   type SignName,
 } from './signs.ts'
-import { findStandingStop } from './stops.ts'
+import { findFirmwareDeadline, findStandingStop } from './stops.ts'
 import { type RecordedState, TRANSITIONS } from './transitions.ts'
 
 // Code outside this folder reads presence through this file, and feeds it through record.ts.
@@ -62,6 +62,8 @@ export type Presence = {
   readonly bootsUntil: Instant | undefined
   /** The deadline of the reboot that the host has announced, until it has passed. */
   readonly rebootsUntil: Instant | undefined
+  /** The time until which a host that is silent after its owner's reboot may be writing its firmware. */
+  readonly firmwareUntil: Instant | undefined
   /** The shutdown or reboot that the host has announced and not come back from. */
   readonly stop: HostStop | undefined
   /**
@@ -94,6 +96,7 @@ const derivePresence = memoizeByState((state: State, host: HostPolicy, now): Pre
     power: readPower(observation),
     bootsUntil: findPowerOn(state, host, now)?.until,
     rebootsUntil: findReboot(observation)?.until,
+    firmwareUntil: findFirmwareDeadline(state, host, observation.stop, now),
     stop: observation.stop,
     excuse: findExcuse(observation, to),
   }

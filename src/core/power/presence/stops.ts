@@ -6,13 +6,15 @@ import type { CleanStop, HostStop } from '../../state/features/evidence.ts'
 import { getClusterFeeds, getHostRecord, getRoundState } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import type { State } from '../../state/types.ts'
-import { addMs, elapsedMs, type Instant, isReached } from '../../time.ts'
+import { addMs, elapsedMs, HOUR_MS, type Instant, isReached } from '../../time.ts'
 import { hasRequest } from '../requests.ts'
 
 // A stop is a shutdown, reboot or sleep that a host has announced. This file says which stop stands, and whose it is.
 
 /** A host that still responds this long after the last sign of its stop is not stopping after all. */
 export const MAX_STOP_DURATION_MS = 15 * 60_000
+/** A firmware update can keep a host silent for this long after a reboot, and a cut in it can destroy the board. */
+const FIRMWARE_UPDATE_MS = HOUR_MS
 /** The maximum time between the reason for a shutdown and its detection. */
 const STOP_DETECTION_MS = 2 * 60_000
 /** The time between two polls of a node's journal, with a margin. */
@@ -35,6 +37,23 @@ export function getTimeAwayMs(state: State, stop: HostStop, now: Instant): numbe
 /** Returns the time by which a host is back, if its stop was a reboot. */
 export function getRebootDeadline(state: State, host: HostPolicy, stop: HostStop, now: Instant): Instant {
   return addMs(now, host.bootGraceMs - getTimeAwayMs(state, stop, now))
+}
+
+/**
+ * Returns the time until which a silent host may be writing its firmware, after a reboot that the watchdog did not order.
+ * A host whose kernel has replied again has left its firmware.
+ */
+export function findFirmwareDeadline(
+  state: State,
+  { name }: HostPolicy,
+  stop: HostStop | undefined,
+  now: Instant,
+): Instant | undefined {
+  if (stop?.kind !== 'rebooting' || stop.by !== 'owner' || stop.hasRejoined) return undefined
+  const { failures = 0, kernelBackAt } = state.liveHosts[name] ?? {}
+  if (failures === 0 || (kernelBackAt !== undefined && isReached(stop.at, kernelBackAt))) return undefined
+  const remainingMs = FIRMWARE_UPDATE_MS - getTimeAwayMs(state, stop, now)
+  return remainingMs > 0 ? addMs(now, remainingMs) : undefined
 }
 
 function chooseStop(state: State, host: HostPolicy): HostStop | undefined {

@@ -29,10 +29,14 @@ export type HostStanding =
   | { readonly kind: 'booting' | 'kept-off' | 'ha-maintenance'; readonly sinceMs: number }
   | { readonly kind: 'clean-stop'; readonly hasReturned: boolean }
 
-/** `waiting` has guards that may pass, `held` has guards that have failed to pass, and `blocked` has lasting ones. */
+/**
+ * `waiting` has guards that may pass, `held` has guards that have failed to pass, and `blocked` has lasting ones. With
+ * `firmware`, an overdue reboot is left alone for too long to keep that from the owner.
+ */
 export type Recovery =
   | { readonly kind: 'switching'; readonly operation: PowerOperation }
   | { readonly kind: 'booting'; readonly sinceMs: number }
+  | { readonly kind: 'firmware'; readonly untilMs: number }
   | { readonly kind: 'waking' | 'responding' | 'rebooting' | 'self-reset' | 'self-fence' | 'service-retry' }
   | { readonly kind: 'waiting' | 'held'; readonly codes: readonly GuardCode[] }
   | { readonly kind: 'blocked'; readonly codes: readonly GuardCode[]; readonly lasting: readonly GuardCode[] }
@@ -137,6 +141,10 @@ export function assessRecovery(site: Site, host: HostPolicy, liveHost: LiveHostS
   const codes = [...new Set(liveHost.refusals.map(({ code }) => code))]
   // An instance that is not the leader evaluates no guards.
   if (getRoundState(state).pair?.role === 'detached') codes.push('not-leader')
+  const { firmwareUntil } = getPresence(state, host, now)
+  const isCutDue = codes.every((code) => isPassingGuard(code) && code !== 'maintenance')
+  if (firmwareUntil !== undefined && codes.includes('rebooting') && isCutDue)
+    return { kind: 'firmware', untilMs: toWallMs(firmwareUntil, now) }
   if (codes.includes('self-reset')) return { kind: 'self-reset' }
   if (isSelfFenceHandled(site, host.name)) return { kind: 'self-fence' }
   if (isServiceRetryExpected(site, host, liveHost)) return { kind: 'service-retry' }
@@ -165,7 +173,8 @@ export function measureRebootMs({ state, now }: Site, { host, verdict }: LiveHos
 
 export function isRepairExpected({ kind }: Recovery, { refusals }: LiveHostState): boolean {
   if (kind === 'rebooting') return true
-  return kind !== 'blocked' && kind !== 'held' && refusals.every(({ code }) => code !== 'maintenance')
+  if (kind === 'firmware' || kind === 'blocked' || kind === 'held') return false
+  return refusals.every(({ code }) => code !== 'maintenance')
 }
 
 export function isWakingAfterBlackout({ hosts }: State, host: string): boolean {

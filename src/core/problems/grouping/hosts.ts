@@ -169,6 +169,8 @@ function describeRecovery(
       return { doing: 'It has begun to respond again' }
     case 'rebooting':
       return { doing: 'Waiting for it to finish its reboot' }
+    case 'firmware':
+      return describeFirmwareWait(site, host, recovery.untilMs)
     case 'self-reset':
       return { doing: 'Waiting for its hardware timer to reset it, and for it to boot' }
     case 'self-fence':
@@ -191,6 +193,16 @@ function describeRecovery(
 }
 
 const toAction = (advice: Advice) => ({ action: formatAdvice(advice), advice })
+
+function describeFirmwareWait({ formatTime = formatUtcTime }: ProblemContext, { name }: HostPolicy, untilMs: number) {
+  return {
+    doing: `It has not come back from its reboot, and may be updating its firmware. Its power cycle is due ${formatTime(untilMs)}`,
+    ...toAction({
+      text: `Check its console. If it needs longer, run proxmox-watchdog maintenance ${name} --for 2h. If it hangs,`,
+      order: { kind: 'power-cycle', target: name },
+    }),
+  }
+}
 
 function describeSwitching(site: ProblemContext, host: HostPolicy, operation: PowerOperation, cycles: number) {
   const { state } = site

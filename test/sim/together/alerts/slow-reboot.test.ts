@@ -113,7 +113,8 @@ async function openForInstaller(sections = {}) {
   const night = await openSite({ nodes: '1' }, prepare, audience)
   const announcements = () =>
     audience.on('slack', 'post').filter(({ text }) => text.includes('will be power-cycled in'))
-  return { ...night, announcements }
+  const rings = () => audience.on('slack', 'post').filter(({ text }) => text.startsWith('🔥'))
+  return { ...night, announcements, rings }
 }
 
 async function rebootIntoInstaller(sections) {
@@ -123,9 +124,54 @@ async function rebootIntoInstaller(sections) {
   return night
 }
 
+test.each([
+  ['by day', {}],
+  ['in quiet hours', { alerts: { quietHours: { from: '07:00', to: '11:00', timeZone: 'UTC' } } }],
+])(
+  'a reboot that stays silent %s rings once after the boot grace, and is cut at the time in that ring',
+  async (_, sections) => {
+    const { site, wait, cuts, rings } = await rebootIntoInstaller(sections)
+    const fromMs = site.time.nowMs
+    await wait(9.5)
+    expect(rings()).toEqual([])
+    await wait(1.5)
+    expect(rings()).toHaveLength(1)
+    await wait(55, () => cuts().length > 0)
+    const [{ text }, ...others] = rings()
+    const cutMs = site.world.cuts[0].atMs
+    const dueMs = Date.parse(`2027-01-15T${/power cycle is due at (\d\d:\d\d)/.exec(text)[1]}Z`) - site.epochMs
+    expect(others).toEqual([])
+    expect(text).toMatch(/may be updating its firmware.*maintenance pve1.*outlets cycle pve1/s)
+    expect(Math.floor((cutMs - fromMs) / MINUTE)).toBe(60)
+    expect(Math.floor(Math.abs(cutMs - dueMs) / MINUTE)).toBeLessThan(2)
+  },
+)
+
+test('the hour for a firmware update outlasts a restart of the watchdog, and does not begin again', async () => {
+  const { site, wait, cuts } = await rebootIntoInstaller()
+  await wait(20)
+  void site.watchdog.terminate()
+  expect(await wait(39, () => cuts().length > 0)).toBe(false)
+  expect(await wait(3, () => cuts().length > 0)).toBe(true)
+})
+
+test('a reboot that hangs after its kernel has replied again is cut after the boot grace', async () => {
+  const { site, wait, cuts } = await openForInstaller()
+  Object.assign(site.cluster.nodes[0].host, { bootMs: 3 * MINUTE, kernelBootMs: 2 * MINUTE })
+  site.act({ kind: 'break-boot', host: 'pve1', bootCount: 1 })
+  site.act({ kind: 'reboot', host: 'pve1' })
+  expect(await wait(11.5, () => cuts().length > 0)).toBe(true)
+})
+
+test('the ring for an overdue reboot promises no power cycle in dry-run mode', async () => {
+  const { wait, rings } = await rebootIntoInstaller({ mode: 'dry-run' })
+  await wait(12)
+  expect(rings().map(({ text }) => text.includes('is due'))).toEqual([false])
+})
+
 test('the cut of a node that stays silent after a reboot is announced in time, with a sound and the way to hold it', async () => {
   const { site, wait, cuts, announcements } = await rebootIntoInstaller()
-  await wait(20, () => cuts().length > 0)
+  await wait(70, () => cuts().length > 0)
   const [{ text, message, atMs }, ...others] = announcements()
   expect([message.severity, message.isSilent, others]).toEqual(['warning', false, []])
   expect(text).toContain('maintenance pve1')
@@ -134,26 +180,16 @@ test('the cut of a node that stays silent after a reboot is announced in time, w
 
 deepTest.each([
   ['in dry-run mode', { mode: 'dry-run' }, 0],
-  ['in quiet hours, or after them', { alerts: { quietHours: { from: '07:00', to: '08:12', timeZone: 'UTC' } } }, 1],
+  ['in quiet hours, or after them', { alerts: { quietHours: { from: '07:00', to: '09:02', timeZone: 'UTC' } } }, 1],
 ])('no cut is announced %s', async (_, sections, cutCount) => {
   const { wait, cuts, announcements } = await rebootIntoInstaller(sections)
-  await wait(14)
+  await wait(64)
   expect([announcements(), cuts().length]).toEqual([[], cutCount])
-})
-
-deepTest('no cut is announced for a node that is still within its measured boot', async () => {
-  const { site, wait, announcements } = await openForInstaller()
-  Object.assign(site.cluster.nodes[0].host, { bootMs: 8.5 * MINUTE, kernelBootMs: 7.8 * MINUTE })
-  // Only the first boot has not been measured yet.
-  for (let round = 0; round < 2; round++) {
-    site.act({ kind: 'reboot', host: 'pve1' })
-    await wait(20)
-    expect(announcements()).toHaveLength(1)
-  }
 })
 
 test('the cut does not wait for its announcement, which is dropped if it could not leave in time', async () => {
   const { site, wait, cuts, announcements } = await rebootIntoInstaller()
+  await wait(50)
   site.network.isInternetDown = true
   await wait(14, () => cuts().length > 0)
   site.network.isInternetDown = false

@@ -86,6 +86,16 @@ test('a node that its owner restarts is left to boot if the hub of its meter run
   expect(await listCutsAfterRestartByHand('pve2')).toEqual([])
 })
 
+test('a node whose slow boot has been measured is left to boot after a panic, while HA moves the hub of its meter', async () => {
+  const { site, wait, cuts, stateOf } = await open({ bootSeconds: '360', on: { hub: 'pve3' } })
+  for (const guest of site.cluster.guests) guest.shutdownMs = 30_000
+  site.act({ kind: 'reboot', host: 'pve3' })
+  await wait(25)
+  site.act({ kind: 'panic', host: 'pve3', rebootsAfterMs: 30_000 })
+  await wait(9)
+  expect([stateOf('pve3'), cuts()]).toEqual(['up', []])
+})
+
 deepTest(
   'known failure: a node that its owner restarts is left to boot while HA moves the hub of its meter',
   async () => {

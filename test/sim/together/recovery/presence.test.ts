@@ -108,10 +108,10 @@ describe('a reboot that hangs', () => {
     return night
   }
 
-  deepTest('is recovered after the boot grace if the node has announced it', async () => {
+  deepTest('is recovered within the hour if the node has announced it', async () => {
     const { wait, wasCut, machine } = await hangInReboot(ANNOUNCED)
     expect(await wait(9, wasCut)).toBe(false)
-    expect(await wait(5, wasCut)).toBe(true)
+    expect(await wait(53, wasCut)).toBe(true)
     expect(await wait(14, () => machine() === 'up')).toBe(true)
   })
 

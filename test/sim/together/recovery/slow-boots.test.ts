@@ -1,3 +1,4 @@
+import { mkdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { findMeasuredBootMs } from '../../../../src/core/queries/boot-time.ts'
 import { deepTest } from '../../../support/sampling.ts'
@@ -35,7 +36,6 @@ async function openSlow(spec: SiteSpec = LONE) {
       const bootMs = findMeasuredBootMs(site.watchdog.daemon.state(), host.name)
       return bootMs && Math.floor(bootMs / MINUTE + 0.25)
     },
-    risk: () => site.watchdog.daemon.risks().find(({ cause }) => cause === 'slow-boot'),
   }
 }
 
@@ -72,28 +72,70 @@ test.each(Object.entries(BOOTS))(
 
 deepTest.each([
   ['more than when idle', 0, 95],
-  ['more than in a boot', 0, 150],
   ['as much as in a boot, as it did before', 60, 120],
-])('a hung node is cut without delay if it draws %s', async (_, loadWatts, hung) => {
+])('a hung slow node is cut after one boot if it draws %s', async (_, loadWatts, hung) => {
   const night = await openSlow()
   await night.reboot()
   night.host.watts = { ...night.host.watts, hung }
   night.act('set-load', { watts: loadWatts })
   await night.wait(2)
   night.act('hang')
+  expect(Math.abs((await night.minutesUntilCut()) - 5)).toBeLessThan(0.6)
+})
+
+test('a hung slow node is down after three checks, and its wait does not begin again with a new process', async () => {
+  const night = await openSlow({ ...LONE, outlets: 'unmetered' })
+  await night.reboot()
+  night.act('hang')
+  await night.wait(2)
+  expect(night.messages()).toMatch(/pve1 is down.*may still be booting/s)
+  void night.site.watchdog.terminate()
+  expect(Math.abs(2 + (await night.minutesUntilCut()) - 5)).toBeLessThan(0.6)
+})
+
+test('a quick node that hangs is cut without a wait for its measured boot', async () => {
+  const night = await openSlow({ ...LONE, bootSeconds: '60' })
+  await night.reboot()
+  expect(night.bootMinutes()).toBe(1)
+  night.act('hang')
   expect(await night.minutesUntilCut()).toBeLessThan(2)
 })
 
-test('a hang that draws as much as a boot is given one boot, also across a restart of the watchdog', async () => {
-  const night = await openSlow({})
+test('a slow node that its owner resets late in the wait gets one boot from the draw of that boot', async () => {
+  const night = await openSlow()
   await night.reboot()
-  night.host.watts = { ...night.host.watts, hung: night.host.watts.booting }
   night.act('hang')
-  await night.wait(2)
-  void night.site.watchdog.terminate()
-  const minutes = 2 + (await night.minutesUntilCut())
-  expect(minutes).toBeGreaterThan(4)
-  expect(minutes).toBeLessThan(6)
+  await night.wait(3)
+  night.act('hold-power-button')
+  night.act('press-power-button')
+  await night.comeBack()
+  expect(night.cuts()).toEqual([])
+})
+
+test('a slow node that HA resets a minute after its last reply is left to boot', async () => {
+  const night = await openSlow({ ha: 'yes', storage: 'nas', outlets: 'unmetered' })
+  for (const guest of night.site.cluster.guests) guest.shutdownMs = 30_000
+  await night.reboot()
+  // The node falls silent just before a round, and its kernel replies only at the end of its boot.
+  await night.wait(0.3)
+  night.host.kernelBootMs = night.host.bootMs - 1_000
+  night.act('panic', { rebootsAfterMs: 70_000 })
+  await night.comeBack()
+  expect(night.cuts()).toEqual([])
+})
+
+test('a process without state leaves a host to boot whose outlet has just been turned on, for one boot grace', async () => {
+  const night = await openSlow({})
+  const { watchdog } = night.site
+  Object.assign(night.host, { bootMs: 60 * MINUTE, kernelBootMs: 59 * MINUTE })
+  night.act('hang')
+  await night.wait(20, () => night.host.state === 'booting')
+  const { stateDirectory } = watchdog.configuration()
+  watchdog.remove()
+  mkdirSync(stateDirectory)
+  watchdog.kill(10_000)
+  expect(await night.wait(9.5, () => night.cuts().length > 1)).toBe(false)
+  expect(await night.wait(2, () => night.cuts().length > 1)).toBe(true)
 })
 
 test('a node whose restart never ends is cut after one boot', async () => {
@@ -104,38 +146,23 @@ test('a node whose restart never ends is cut after one boot', async () => {
   expect(Math.abs((await night.minutesUntilCut()) - 5)).toBeLessThan(1)
 })
 
-test('a proved timer ends the risk, and a measured boot does not shorten the wait for it', async () => {
+test('a measured boot does not shorten the wait for a proved timer', async () => {
   const night = await openSlow({ ...LONE, outlets: 'unmetered', timer: 'proved' })
   void new Owner(night.site, new Chronicle(night.site)).fitTimers(false)
   await night.wait(2)
   await night.reboot()
   night.act('hang')
   await night.comeBack()
-  expect([night.cuts(), night.risk()]).toEqual([[], undefined])
+  expect(night.cuts()).toEqual([])
   night.host.resetsAfterMs = undefined
   night.act('hang')
   expect(Math.abs((await night.minutesUntilCut()) - 12.5)).toBeLessThan(1)
 })
 
-deepTest.each([false, true])(
-  'the remedy for a slow boot ends both the risk and the cut (applied: %s)',
-  async (isApplied) => {
-    const night = await openSlow({ ...LONE, outlets: 'unmetered' })
-    await night.reboot()
-    const failureThreshold = Number(/rounds\.failureThreshold: (\d+)/.exec(night.risk().remedy)[1])
-    if (isApplied) night.site.watchdog.sections = { rounds: { failureThreshold } }
-    void night.site.ask('reload', (daemon) => daemon.reload())
-    await night.wait(1)
-    night.act('panic', { rebootsAfterMs: 30_000 })
-    await night.comeBack()
-    expect([night.risk()?.subjects, night.cuts().length]).toEqual(isApplied ? [undefined, 0] : [['pve1'], 1])
-  },
-)
-
-deepTest('a stay in the firmware setup is not kept as a boot, and a quick boot is no risk', async () => {
+deepTest('a stay in the firmware setup is not kept as a boot', async () => {
   const night = await openSlow()
   for (const minutes of [7, 1, 7]) await night.reboot(minutes)
-  expect([night.bootMinutes(), night.risk()]).toEqual([1, undefined])
+  expect(night.bootMinutes()).toBe(1)
 })
 
 deepTest.each<SiteSpec>([

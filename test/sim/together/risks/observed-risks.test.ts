@@ -78,12 +78,10 @@ test('a host that only Wake-on-LAN has started is listed while waking after a bl
   expect(find('firmware-stays-off.waking')).toBeUndefined()
 })
 
-test('a boot grace that follows a short offHold is listed, and with the remedy a slow host is cut once', async () => {
+test('a short offHold leaves a slow host its time to boot, and is no risk', async () => {
   const { site, wait, find, reconfigure, cuts, stateOf } = await open({ nodes: '1', bootSeconds: '240' })
-  await reconfigure({ recovery: { offHold: '2m' } })
-  expect(find('boot-grace-short.off-hold')?.remedy).toContain('bootGrace: 10m')
-  await reconfigure({ recovery: { offHold: '2m', bootGrace: '10m' } })
-  expect(find('boot-grace-short.off-hold')).toBeUndefined()
+  await reconfigure({ recovery: { offHold: '1m' } })
+  expect(find('boot-grace-short')).toBeUndefined()
   site.act({ kind: 'hang', host: 'pve1' })
   await wait(10)
   expect([cuts(), stateOf('pve1')]).toEqual([['pve1'], 'up'])

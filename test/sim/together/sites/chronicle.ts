@@ -9,11 +9,10 @@ import {
 } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import { runsOnlyForBackup } from './backups.ts'
+import { BootLog } from './boot-log.ts'
 import { NAS } from './build.ts'
 import { GuestLog } from './guest-log.ts'
 
-/** The default boot grace, less a round at each end. */
-const LONGEST_MEASURED_BOOT_MS = 540_000
 /** pvestatd and the watchdog each take up to ten seconds to see that a guest has stopped. */
 const GUEST_POLL_MS = 20_000
 
@@ -70,8 +69,6 @@ export class Chronicle {
   readonly rebootedByUpdate = new Set<string>()
   /** The nodes that reboot by themselves after a panic, until they are up again or lose power. */
   readonly panicked = new Set<string>()
-  /** The nodes whose last boot was a reboot that a watchdog could measure, because nothing else happened meanwhile. */
-  readonly watchedReboots = new Set<string>()
   /** The nodes whose button the owner has pressed before the plan started them, until that boot ends. */
   readonly startedAheadOfPlan = new Set<string>()
   /** The wedged nodes that have reset themselves, until that boot ends. */
@@ -89,6 +86,7 @@ export class Chronicle {
   /** The guests about which the owner has acknowledged an alert, until they work again. */
   readonly acknowledged = new Set<string>()
   readonly guests: GuestLog
+  readonly boots: BootLog
   pausedUntilMs = 0
   wasDamagedInPowerFailure = false
   mainsChangedAtMs = 0
@@ -112,6 +110,7 @@ export class Chronicle {
   constructor(site: Site) {
     this.#site = site
     this.guests = new GuestLog(site, this)
+    this.boots = new BootLog(site, this)
   }
 
   /** Whether the mains are off, or have come back so recently that the plan may still be starting the site. */
@@ -228,7 +227,7 @@ export class Chronicle {
       if (node.host.state !== 'booting') this.startedAheadOfPlan.delete(node.name)
       else if (before?.state === 'standby' && this.#actor === 'owner' && this.absenceOf(node)?.by === 'watchdog')
         this.startedAheadOfPlan.add(node.name)
-      if (node.host.state === 'up' && before?.state === 'booting') this.#noteBoot(node)
+      this.boots.update(node, before?.state, this.#actor === 'owner')
       if (node.host.state === 'up') this.#notePresence(node)
       else if (node.host.state !== before?.state) this.#noteAbsence(node, before?.state, by)
     }
@@ -241,16 +240,6 @@ export class Chronicle {
       const isCutOff = this.isCutOff(node)
       this.#before.set(node, { state, sinceMs, guests: guests.map(({ name }) => name), carriesWatchdog, isCutOff })
     }
-  }
-
-  #noteBoot(node: ClusterNode): void {
-    const { world, watchdogs } = this.#site
-    const { by, isShutdown, atMs = 0 } = this.absenceOf(node) ?? {}
-    const isReboot = by === 'owner' && !isShutdown && world.nowMs - atMs < LONGEST_MEASURED_BOOT_MS
-    const isWatched = watchdogs.every(({ isRunning, startedAtMs }) => isRunning && startedAtMs < atMs)
-    const isCalm = world.mainsOn && this.disturbanceCount === 0 && this.episodeTimesMs.every((ms) => ms <= atMs)
-    if (isReboot && isWatched && isCalm && !this.isInMaintenance(node.name)) this.watchedReboots.add(node.name)
-    else this.watchedReboots.delete(node.name)
   }
 
   #followGuest(guest: Guest): void {

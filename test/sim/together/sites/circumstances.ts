@@ -9,6 +9,7 @@ import { type SiteSpec, traitsOf } from './traits.ts'
 const FIRST_ROUND_MS = 10_000
 /** One poll of Ceph and one round of probes. */
 const CEPH_NOTICE_MS = 90_000
+const BOOT_GRACE_MS = 600_000
 const LONG_BEFORE_MS = 600_000
 /** A blackout this soon after a host fell silent can explain that silence. */
 const SAME_BLACKOUT_MS = 150_000
@@ -81,8 +82,7 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'own guest without quorum': ownNode?.host.state === 'up' && !ownNode.quorate && !watchdog.isRunning,
     'card dead': world.hosts.some(({ name, isNetworkDown }) => name === subject && isNetworkDown),
     'rebooting after a panic': chronicle.panicked.has(subject),
-    'nothing shows its restart':
-      !chronicle.watchedReboots.has(subject) || (spec.outlets ?? spec.meter ?? spec.mapping) !== undefined,
+    'boot never measured': !chronicle.boots.isMeasured(subject),
     'reset by HA while wedged': spec.ha === 'yes' && chronicle.resetWhileWedged.has(subject),
     'other node failed long before it': others.some((node) => {
       const other = chronicle.absenceOf(node)
@@ -130,12 +130,13 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
   return (Object.keys(all) as Circumstance[]).filter((circumstance) => all[circumstance])
 }
 
-/** A node that stays off after its overdue reboot was cut has failed too, although its owner began that reboot. */
+/** A node whose reboot is overdue, or that stays off after that reboot was cut, has failed although its owner began it. */
 function hasFailed({ world }: Site, chronicle: Chronicle, node: ClusterNode): boolean {
   const { by, isShutdown, atMs = 0 } = chronicle.absenceOf(node) ?? {}
   const wasCut = world.cuts.some((cut) => cut.host === node.name && cut.by === 'command' && cut.atMs > atMs)
   const staysOff = by === 'owner' && !isShutdown && wasCut && node.host.state === 'standby'
-  return by === 'fault' || node.host.isNetworkDown || staysOff
+  const isOverdue = chronicle.boots.isInFirmware(node) && world.nowMs - atMs > BOOT_GRACE_MS
+  return by === 'fault' || node.host.isNetworkDown || staysOff || isOverdue
 }
 
 /** Reports whether a host cannot be reached, hangs, or is in a boot that will hang, whoever had stopped it before. */

@@ -117,6 +117,8 @@ export class CutRules {
     const graceMs = BOOT_GRACE_MS - (this.#spentGraceMs.get(node) ?? 0)
     if (before.state === 'booting' && ageMs < graceMs && !isUnseen)
       return ['cut while booting', `${Math.round(ageMs / 1000)} s after it began to boot`]
+    if (before.state === 'booting' && this.#chronicle.boots.isInFirmware(node))
+      return ['cut in its firmware', 'within an hour of the reboot that its owner had announced']
     if (before.state === 'wedged' && this.#spec.onWedged !== 'cycle')
       return ['cut while healthy', 'while its kernel responded, and without `onWedged: cycle`']
     if (before.state !== 'up' && before.state !== 'shutting-down') return undefined

@@ -90,6 +90,7 @@ export const SENTENCES = {
   button: 'the owner presses the power button of each node that is off',
   firmware: 'the owner puts $ into maintenance, and flashes its firmware for # min',
   'firmware setup': 'the owner reboots $ into its firmware setup for # min, without maintenance',
+  'firmware update': 'the owner reboots $ into an update of its firmware, which takes # min',
   fsck: 'the owner reboots $, and sits at an fsck prompt for # min',
   reboot: 'the owner reboots $',
   maintenance: 'the owner puts $ into maintenance for # min',

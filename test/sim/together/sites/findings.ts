@@ -2,6 +2,7 @@
 export const RULES = {
   'cut while healthy': 1,
   'cut while booting': 1,
+  'cut in its firmware': 1,
   'cut while held': 1,
   'cut itself': 1,
   'cut again': 1,
@@ -95,7 +96,7 @@ export type Circumstance =
   | 'started ahead of the plan, without a meter'
   | 'card dead'
   | 'rebooting after a panic'
-  | 'nothing shows its restart'
+  | 'boot never measured'
   | 'reset by HA while wedged'
   | 'other node failed long before it'
   | 'quorum lost since it failed'

@@ -14,6 +14,19 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [0.25, 'blackout', '', 7],
     ],
   },
+  'a firmware update is not cut, and its owner is woken': {
+    broke: 'cut in its firmware',
+    site: { nodes: '1' },
+    episodes: [[0.2, 'firmware update', 'pve1', 25]],
+  },
+  'a slow boot that has been measured is not cut after a panic, also without a meter': {
+    broke: 'cut while booting',
+    site: { nodes: '1', outlets: 'unmetered', bootSeconds: '240' },
+    episodes: [
+      [0.2, 'reboot', 'pve1'],
+      [14, 'panic', 'pve1'],
+    ],
+  },
   'no power cycle is promised, and the owner is warned, if the watchdog’s node would reset itself first': {
     broke: 'cycle promised',
     site: { ha: 'yes', storage: 'nas', watchdog: 'guest', on: { watchdog: 'pve3' } },

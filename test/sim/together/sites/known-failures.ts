@@ -178,9 +178,9 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       is(finding, 'cut too early', 'Ceph failed just before it') && finding.sentence.includes('Ceph'),
   },
   {
-    title: 'a node that reboots by itself after a panic is cut in a slow boot that no meter has seen before',
+    title: 'a node that reboots by itself after a panic is cut in a slow boot that has never been measured',
     story: { site: { nodes: '1', bootSeconds: '240' }, episodes: [[0, 'panic', 'pve1']] },
-    matches: (finding) => is(finding, 'cut while booting', 'rebooting after a panic', 'nothing shows its restart'),
+    matches: (finding) => is(finding, 'cut while booting', 'rebooting after a panic', 'boot never measured'),
   },
   {
     title: 'a node is cut although it could have quorum with a node that fell silent long before it',
@@ -195,9 +195,9 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       is(finding, 'cut too early', 'quorum lost since it failed') && finding.sentence.includes('Ceph'),
   },
   {
-    title: 'a wedged node that HA has reset is cut in a slow boot that no meter has seen before',
+    title: 'a wedged node that HA has reset is cut in a slow boot that has never been measured',
     story: { site: { ha: 'yes', bootSeconds: '120' }, episodes: [[0.2, 'wedge', 'pve3']] },
-    matches: (finding) => is(finding, 'cut while booting', 'reset by HA while wedged', 'nothing shows its restart'),
+    matches: (finding) => is(finding, 'cut while booting', 'reset by HA while wedged', 'boot never measured'),
   },
   {
     title: 'without a meter, the plan cuts a node that its owner has just started and that does not reply yet',

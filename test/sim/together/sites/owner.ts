@@ -99,6 +99,7 @@ export class Owner {
       case 'firmware':
         return node?.host.state === 'up' && (await this.#maintain(host, forMs + SPARE_MS)) && this.#repair(node, forMs)
       case 'firmware setup':
+      case 'firmware update':
       case 'fsck':
         return node !== undefined && this.#repair(node, forMs)
       case 'maintenance':

@@ -190,6 +190,8 @@ export class PowerRules {
       [0, DEAD_BOARD_BOOTS].includes(node.host.remainingBootFailures) &&
       this.#canSwitch(node)
     if (!isRecoverable) return void this.#recoverableSinceMs.delete(node)
+    // The wait for a firmware update is promised, so the time to recover the node begins after it.
+    if (this.#chronicle.boots.mayBeInFirmware(node)) this.#recoverableSinceMs.delete(node)
     const sinceMs = this.#recoverableSinceMs.get(node) ?? time.nowMs
     this.#recoverableSinceMs.set(node, sinceMs)
     if (time.nowMs - sinceMs > RECOVERY_MS)

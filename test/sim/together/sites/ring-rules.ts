@@ -152,7 +152,8 @@ export class RingRules {
 
   #mayNodeBeDown(node: ClusterNode): boolean {
     const absence = this.#chronicle.absenceOf(node)
-    if (absence?.by === 'owner' || this.#chronicle.isInMaintenance(node.name)) return true
+    const isMeantToBeOff = absence?.by === 'owner' && !this.#chronicle.boots.isInFirmware(node)
+    if (isMeantToBeOff || this.#chronicle.isInMaintenance(node.name)) return true
     if (this.#spec.spare !== 'yes' || node !== this.#site.cluster.nodes.at(-1) || !this.#outages.has(node)) return false
     // Only a meter tells a spare that has failed from one that is off.
     return ['off', 'standby'].includes(node.host.state) || traitsOf(this.#spec).outlets !== 'metered'

@@ -11,9 +11,9 @@ export type Story = { readonly site: SiteSpec; readonly episodes: readonly Episo
 /**
  * A few episodes that strike the same node within minutes. A guard decides only if its reason and a dead host coincide,
  * which independent episodes would rarely do. An episode that follows `elsewhere` strikes another node. Those that
- * follow `at minecraft` strike that guest, which has no "start at boot", or its node.
+ * follow `at minecraft` strike that guest, which has no "start at boot", or its node. `later` leaves time for a boot.
  */
-type Scene = readonly [weight: number, ...steps: (EventKind | 'elsewhere' | 'at minecraft')[]]
+type Scene = readonly [weight: number, ...steps: (EventKind | 'elsewhere' | 'at minecraft' | 'later')[]]
 
 const SCENES: readonly Scene[] = [
   [50, 'hang'],
@@ -115,6 +115,10 @@ const LOOKALIKE_SCENES: readonly Scene[] = [
   [8, 'address lost', 'hang'],
   [4, 'address changed', 'restart'],
   [4, 'address changed', 'elsewhere', 'hang'],
+  [30, 'firmware update'],
+  [6, 'firmware update', 'restart'],
+  [20, 'reboot', 'later', 'panic'],
+  [6, 'reboot', 'later', 'hang'],
 ]
 
 const hasPeers = ({ nodes }: Traits) => nodes !== '1'
@@ -149,6 +153,10 @@ const NEEDS: Partial<Record<Scene[number], (traits: Traits) => boolean>> = {
 
 const FOR_GOOD = Number.POSITIVE_INFINITY
 const RECOVERY_MINUTES = 14
+const MINUTES: Partial<Record<EventKind, number[]>> = {
+  blackout: [0.2, 2, 7, 10, 17, 25, 40],
+  'firmware update': [15, 25, 40, 55],
+}
 const RESTORE_CHANCE = 0.2
 
 /** From this seed on, every third site is the commonest one, and batteries may sag. Lower seeds keep their stories. */
@@ -209,7 +217,7 @@ function drawPlainStory(site: SiteSpec, scenes: readonly Scene[], random: () => 
     const atMinute = Number((minute + random() / 2).toFixed(3))
     const candidates = subjects[kind]?.filter((name) => name === (guest ?? name)) ?? [node]
     const subject = SENTENCES[kind].includes('$') ? pick(candidates) : undefined
-    const minutes = pick(kind === 'blackout' ? [0.2, 2, 7, 10, 17, 25, 40] : [8, 12, 15, 25])
+    const minutes = pick(MINUTES[kind] ?? [8, 12, 15, 25])
     if (SENTENCES[kind].includes('#')) episodes.push([atMinute, kind, subject ?? '', minutes])
     else episodes.push(subject === undefined ? [atMinute, kind] : [atMinute, kind, subject])
     if (isAboutMains) busyUntilMinute.set('mains', minute + minutes + 1)
@@ -231,6 +239,7 @@ function drawPlainStory(site: SiteSpec, scenes: readonly Scene[], random: () => 
     }
     for (const step of scene) {
       if (step === 'elsewhere') node = pick(nodes.filter((other) => other !== node))
+      else if (step === 'later') minute += RECOVERY_MINUTES
       else if (step === 'at minecraft') node = nodes.at(-1) ?? node
       else {
         if (step === 'resume') minute += pick([5, 15])
@@ -264,7 +273,7 @@ function estimateDownMinutes(traits: Traits, kind: EventKind, minutes: number, i
     return traits.firmware === 'stays off' ? FOR_GOOD : minutes + bootMinutes + 1
   }
   if (!isSubject) return 0
-  if (kind === 'firmware' || kind === 'firmware setup' || kind === 'fsck') return minutes + 1
+  if (kind.startsWith('firmware') || kind === 'fsck') return minutes + 1
   if (kind === 'shutdown' || kind === 'sleep' || kind === 'switch off') return FOR_GOOD
   if (kind === 'wedge' && traits.onWedged === 'alert') return FOR_GOOD
   if (kind !== 'hang' && kind !== 'wedge' && kind !== 'card dies') return 0
