@@ -104,6 +104,13 @@ describe('the alerting configuration', () => {
     expect(alerts.drill).toEqual({ everyMs: 86_400_000, atMinute: 540 })
   })
 
+  it.each([
+    'deadman: { expect: [{ name: home, token: { env: T } }] }',
+    'deadman: { expect: [{ name: home }] }\nhooks: { username: am, password: { env: T } }',
+  ])('the sender in %j can authenticate, and is accepted', (text) => {
+    expect(accepted(text).alerting.expectations).toMatchObject([{ name: 'home' }])
+  })
+
   it('addresses under deadman.probe become hosts that are only monitored', () => {
     const { hosts } = accepted('deadman: { probe: [{ name: site, address: home.example.org }] }')
     expect(hosts[1]).toMatchObject({ name: 'site', cluster: 'outside', levels: [], channels: [{ name: 'https:8006' }] })
@@ -126,6 +133,9 @@ describe('the alerting configuration', () => {
     ['hooks: {}', 'set a token, or a username and password'],
     ['hooks: { username: am, token: { env: T } }', 'a username and a password must be set together'],
     ['heartbeats: [{ name: hc, type: ping, url: { env: U }, every: 5s }]', 'expected at least 12s'],
+    ['deadman: { expect: [{ name: home }] }', 'the heartbeats of home would be refused without a token'],
+    ['deadman: { expect: [{ name: a, token: { env: T } }, { name: b }] }', 'the heartbeats of b would be refused'],
+    ['deadman: { expect: [{ name: am, token: { env: T }, alert: [a=b] }] }', 'set `hooks.token`'],
     ['deadman: { probe: [{ name: pve1, address: 10.0.0.9 }] }', 'there are two hosts named pve1'],
     ['channels: [{ name: chat, type: chatt, webhook: { env: A } }]', 'unknown type: expected one of url, chat, pager'],
   ])('the alerting configuration %s is rejected', (text, message) => {

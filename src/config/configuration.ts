@@ -6,6 +6,7 @@ import { MINUTE_MS } from '../core/time.ts'
 import type { Variables } from '../core/variable-advice.ts'
 import { resolveAlerting } from './alerting.ts'
 import type { ConfigFinding } from './checks/finding.ts'
+import { checkHeartbeatCredentials } from './checks/deadman.ts'
 import { checkUpsSection } from './checks/ups.ts'
 import { resolveNodesSection, validateNodesSection } from './nodes.ts'
 import { type Path, valueAt } from './path.ts'
@@ -59,6 +60,7 @@ export function resolveConfiguration(
     ...validateNodesSection(parsed),
     ...findDuplicateNodes(parsed.hosts),
     ...checkUpsSection(parsed),
+    ...checkHeartbeatCredentials(parsed),
     ...auditUpdateSettings(parsed),
     ...checkReportSection(parsed.report, configuration.alerting.channels),
     ...checkRoundInterval(parsed.rounds.intervalMs, findSlowestProbe(targets, registries), isIntervalSet),

@@ -44,7 +44,9 @@ const expectedHeartbeatSchema = section({
     .describe(
       'Label matchers, such as `[alertname=Watchdog]`. A matching alert received at /hooks/alertmanager counts as the heartbeat and is not forwarded.',
     ),
-  token: secret('token').optional().describe('The bearer token for this sender. Default: `hooks.token`.'),
+  token: secret('token')
+    .optional()
+    .describe('The bearer token for this sender. Default: `hooks.token`. One of them is required.'),
 })
 
 /** Returns the schema of the dead man's switch, which monitors a watchdog at another site. */
