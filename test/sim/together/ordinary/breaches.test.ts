@@ -15,17 +15,9 @@ test('a power cycle that the judge allows is still a breach in a night in which 
   const breaches = await playOnLoneNode({
     course: 'unseen',
     quiet,
-    episodes: () => [[0, 'firmware setup', 'pve1', 20]],
+    episodes: () => [[0, 'firmware setup', 'pve1', 65]],
   })
   expect(breaches).toEqual(['unwanted cut: pve1', 'unwanted change: outlet pve1 on'])
-})
-
-test('a reboot that will outlast its grace must not be cut before that', async () => {
-  const breaches = await playOnLoneNode(
-    { quiet: { ...quiet, outlastsGrace: true }, episodes: () => [[0, 'firmware setup', 'pve1', 20]] },
-    ({ watchdog }) => (watchdog.sections = { recovery: { bootGrace: '4m' } }),
-  )
-  expect(breaches).toContain('cut while booting: pve1')
 })
 
 test('a ring for a failure that is repaired is a breach', async () => {

@@ -1,5 +1,3 @@
-import { nodesOf } from '../sites/traits.ts'
-import type { Intervention } from './interventions.ts'
 import { listExceededLimits } from './limits.ts'
 import { type Comparison, listLeftDown } from './measure.ts'
 import type { OrdinaryNight } from './nights.ts'
@@ -25,18 +23,14 @@ export function listBreaches(night: OrdinaryNight, comparison: Comparison): stri
   return [
     ...(idleEpisodeCount > 0 ? ['an episode had no effect'] : []),
     ...findings.map(({ kind, subject }) => `${kind}: ${subject}`),
-    ...(night.quiet === undefined ? [] : listInterference(night, comparison)),
+    ...(night.quiet === undefined ? [] : listInterference(comparison)),
     ...listExceededLimits(night, posts),
   ]
 }
 
 /** If nothing fails, the watchdog must change nothing, and none of the judge's exceptions applies. */
-function listInterference({ story, quiet }: OrdinaryNight, { watched, alone }: Comparison): string[] {
-  const last = nodesOf(story.site).at(-1)
-  // The judge checks that the grace was over.
-  const isAllowed = ({ kind, subject }: Intervention) =>
-    quiet?.outlastsGrace === true && ((kind === 'cut' && subject === last) || subject === `outlet ${last} on`)
-  const unwanted = [...watched.interventions, ...watched.laterInterventions].filter((each) => !isAllowed(each))
+function listInterference({ watched, alone }: Comparison): string[] {
+  const unwanted = [...watched.interventions, ...watched.laterInterventions]
   const [down, downAlone] = [new Set(listLeftDown(watched.gaps)), new Set(listLeftDown(alone.gaps))]
   const differing = [...down, ...downAlone].filter((name) => down.has(name) !== downAlone.has(name))
   return [

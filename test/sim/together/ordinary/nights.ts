@@ -7,8 +7,6 @@ import { nodesOf, type SiteSpec } from '../sites/traits.ts'
 export type Quiet = {
   /** How long the site is watched after the owner is done. */
   readonly watchMinutes: number
-  /** Whether the reboot of the last node takes longer than `bootGrace`, so that the manual allows a power cycle. */
-  readonly outlastsGrace?: boolean
 }
 
 /**

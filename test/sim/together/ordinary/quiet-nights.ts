@@ -30,7 +30,7 @@ const CHORES = {
   'firmware-8min': { quiet: { watchMinutes: 6 }, episodes: ([last]) => [[0, 'firmware setup', last, 8]] },
   'firmware-20min': {
     course: 'unseen',
-    quiet: { ...PAST_BOOT_GRACE, outlastsGrace: true },
+    quiet: PAST_BOOT_GRACE,
     episodes: ([last]) => [[0, 'firmware setup', last, 20]],
   },
   'firmware-in-maintenance': {
