@@ -75,7 +75,7 @@ export async function startDaemon(options: StartOptions): Promise<StartedDaemon 
   }
   for (const warning of loaded.warnings) options.log.warn({ code: warning.code }, warning.sentence)
   const writeLock = acquireLock(configuration.stateDirectory)
-  const isReadOnly = !writeLock.ok && mustGuardUpsFromMemory(writeLock, configuration)
+  const isReadOnly = !writeLock.ok && mustRunReadOnly(writeLock, configuration)
   const lockResult = isReadOnly ? acquireReadOnlyLock(configuration.stateDirectory) : writeLock
   if (!lockResult.ok) return stateDirectoryFailure(lockResult, configuration)
   const { lock } = lockResult
@@ -89,14 +89,12 @@ export async function startDaemon(options: StartOptions): Promise<StartedDaemon 
           options.log.error(`A stored alert record is invalid and was set aside: ${table}/${id} (${reason}).`),
       })
   const breadcrumbs = openBreadcrumbFolder(configuration.stateDirectory)
-  if (!opened.ok && !mustRunWithoutStore(opened, breadcrumbs) && !mustGuardUpsFromMemory(opened, configuration)) {
+  if (!opened.ok && !mustRunWithoutStore(opened, breadcrumbs) && !mustRunReadOnly(opened, configuration)) {
     lock.release()
     return { ok: false, code: 'state', messages: [opened.sentence] }
   }
-  const store = opened.ok ? opened.store : createUnavailableStore(configuration.stateDirectory, opened)
-  const openReport = opened.ok
-    ? opened.found
-    : { unreadable: [], recovered: 'corrupt' as const, sentence: opened.sentence }
+  const store = opened.ok ? opened.store : createUnavailableStore(configuration.stateDirectory, withRemedy(opened))
+  const openReport = opened.ok ? opened.found : toOpenReport(opened)
   for (const row of openReport.unreadable) {
     options.log.error(
       `A record in the state database is invalid and was set aside: ${row.collection}/${row.key} (${row.reason}).`,
@@ -160,6 +158,17 @@ type StoreOpenReport = {
   readonly unreadable: readonly unknown[]
 }
 
+/** A read-only disk has lost nothing, and its failed commits raise an alert of their own. */
+function toOpenReport({ code, sentence }: StoreFailure): StoreOpenReport & { readonly unreadable: readonly [] } {
+  return code === 'read-only' ? { unreadable: [] } : { unreadable: [], recovered: 'corrupt', sentence }
+}
+
+/** The database is opened only at the start, so repairing the disk is not enough. */
+function withRemedy(failure: StoreFailure): StoreFailure {
+  if (failure.code !== 'read-only') return failure
+  return { ...failure, sentence: `${failure.sentence} Repair or replace the disk, and then restart the watchdog.` }
+}
+
 /**
  * Returns a message for the operator if any stored state was lost. This happens in three cases:
  * - The database was corrupt.
@@ -193,12 +202,11 @@ function mustRunWithoutStore(failure: StoreFailure, breadcrumbs: BreadcrumbFolde
 }
 
 /**
- * Reports whether the daemon must start on a disk that has become read-only, as it may after a blackout, so that the
- * next power failure still ends in a clean shutdown. In a pair, another instance takes over instead.
+ * Reports whether the daemon must start on a disk that has become read-only, as it may after a blackout. Nothing else
+ * would tell the owner, or shut the hosts down in the next power failure. In a pair, another instance does both.
  */
-function mustGuardUpsFromMemory({ code }: StoreFailure, { mode, ups, pair, stateDirectory }: Configuration): boolean {
-  const hasPlan = mode === 'act' && ups !== undefined && pair === undefined
-  return code === 'read-only' && hasPlan && existsSync(stateFilePath(stateDirectory))
+function mustRunReadOnly({ code }: StoreFailure, { pair, stateDirectory }: Configuration): boolean {
+  return code === 'read-only' && pair === undefined && existsSync(stateFilePath(stateDirectory))
 }
 
 async function createDaemon(

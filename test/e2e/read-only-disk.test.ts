@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { expect, test } from 'vitest'
 import { LAB_UPSD_USER } from '../../src/lab/servers/index.ts'
 import { homeLabWithUps } from '../../src/lab/world/index.ts'
+import { openAlertSite } from './site/alert-site.ts'
 import { openSite, PATIENT_TIMING } from './site/lab-site.ts'
 import { configurePower } from './site/power-site.ts'
 
@@ -37,6 +38,18 @@ test('a daemon that starts on a read-only disk shuts the nodes down on battery, 
   expect((await daemon.get('/api/v1/status')).text).toContain('a disk')
   expect(site.lab.state().relayChanges).toEqual([])
   expect(await daemon.stop()).toEqual({ code: 0, signal: null })
+})
+
+test('a daemon without a UPS that starts on a read-only disk tells its owner what to do', async (context) => {
+  context.skip(!canMount, 'a folder cannot be made read-only in a namespace here')
+  const site = await openAlertSite(context)
+  await (await site.start()).stop()
+
+  const daemon = await site.start({ wrapper: withReadOnly(site.stateDirectory), ownMounts: true })
+  const advice = /read-only\. Repair or replace the disk, and then restart the watchdog/
+  await site.arrives((arrival) => advice.test(JSON.stringify(arrival)), 'the alert about the disk')
+  expect(JSON.stringify(site.arrivals())).not.toContain('resume')
+  expect((await daemon.get('/healthz')).status).toBe(503)
 })
 
 test('a second daemon refuses to start if either sees the disk read-only, until the first is killed', async (context) => {
