@@ -357,7 +357,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} has stopped'
-          description: A guest without "Start at boot" has stopped without a task, and has an application that rings. If you did not shut it down, start it in Proxmox and check the node’s journal.
+          description: A guest without "Start at boot" has stopped without a task, and has an application that rings but may be off. If you did not shut it down, start it in Proxmox and check the node’s journal.
           runbook_url: docs/runbook.md#pvegueststopped
       - alert: PveGuestOffAfterReboot
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestOffAfterReboot"})

@@ -1,3 +1,4 @@
+import { shouldRun } from '../cluster/guest-state.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
 import { findNodeBootMs } from '../cluster/node-times.ts'
 import type { ApplicationReport, ApplicationStatus } from '../state/features/applications.ts'
@@ -29,6 +30,22 @@ export function isWorthRinging(
 ): boolean {
   if (origin !== 'found') return true
   return !isRingDeclined && (restart?.stage === 'failed' || restartHold?.code === 'daily-budget')
+}
+
+export const isLetRing = ({ origin, isIgnored }: ApplicationStatus) => origin !== 'found' && !isIgnored
+
+/**
+ * Reports whether a guest without "Start at boot" has stopped without a task or a known failure, and has an application
+ * that rings and may not be off for this long. That permits no start, because the stop may be a `poweroff` from inside.
+ */
+export function isMissedForApplication(guest: GuestModel, standing: Standing, { evidence, now }: GuestFacts): boolean {
+  const { condition, stop, stoppedMs = now.wallMs } = standing
+  if (condition !== 'stopped' || stop?.cause !== 'unknown' || shouldRun(guest) !== false) return false
+  if (evidence.guestRuns?.[guest.id]?.seenS === undefined) return false
+  const { applications = [] } = evidence.applications?.describe(guest) ?? {}
+  return applications
+    .filter(isLetRing)
+    .some(({ downAfterMs }) => downAfterMs === undefined || now.wallMs - stoppedMs >= downAfterMs)
 }
 
 export function listApplicationFailures(

@@ -5,7 +5,7 @@ import { findNodeBootMs } from '../cluster/node-times.ts'
 import type { GuestOutages } from '../state/features/guests.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
 import { type Instant, MINUTE_MS } from '../time.ts'
-import { listApplicationFailures } from './applications.ts'
+import { isMissedForApplication, listApplicationFailures } from './applications.ts'
 import { findStanding, type Standing } from './condition.ts'
 import { listExcuses } from './excuses.ts'
 import { findGuestRelapse, listFailureStarts, REPEATED_FAILURE_COUNT } from './outages.ts'
@@ -20,7 +20,8 @@ import {
 
 // The assessment says what a guest is doing. Checks, problems, remedies and screens say what follows from that.
 
-export { isWorthRinging, SUPERSEDED } from './applications.ts'
+export { isLetRing, isWorthRinging, SUPERSEDED } from './applications.ts'
+export { START_MS } from './condition.ts'
 export { findExplainingTask } from './excuses.ts'
 
 export type AssessedGuest = GuestAssessment & { readonly guest: GuestModel }
@@ -44,7 +45,15 @@ export function assessGuest(guest: GuestModel, facts: GuestFacts): GuestAssessme
   const outages = facts.evidence.findOutages?.(guest.id)
   const sinceMs = findSinceMs(standing, applications, outages)
   const excuses = listExcuses(guest, standing, sinceMs ?? facts.now.wallMs, facts)
-  const assessment = { ...standing, sinceMs, isLeftOff: isLeftOff(guest, standing), excuses, report, applications }
+  const assessment = {
+    ...standing,
+    sinceMs,
+    isLeftOff: isLeftOff(guest, standing),
+    isMissedForApplication: isMissedForApplication(guest, standing, facts),
+    excuses,
+    report,
+    applications,
+  }
   if (!hasFailed(guest, assessment, facts)) return assessment
   const nowMs = facts.now.wallMs
   const failureCount = listFailureStarts(outages, sinceMs ?? nowMs, nowMs, findGuestRelapse(applications)).length
@@ -83,12 +92,18 @@ function hasFailed(guest: GuestModel, assessment: GuestAssessment, { model, now 
       if (cause !== 'failure') return false
       return assessment.wait !== undefined && failedMs - findNodeBootMs(model, guest.node) > NODE_BOOT_MS
     case 'stopped': {
-      const isMissed = cause === 'unexplained' && shouldRun(guest) === true && explainDelay(assessment) === undefined
+      const isMissed =
+        cause === 'unexplained' && isExpectedToRun(guest, assessment) && explainDelay(assessment) === undefined
       return stop?.cause === 'oom' || (isMissed && now.wallMs - failedMs >= MISSED_AFTER_S * 1000)
     }
     default:
       return false
   }
+}
+
+/** Reports whether "Start at boot", HA or an application that rings says that a stopped guest should run. */
+export function isExpectedToRun(guest: GuestModel, assessment: GuestAssessment): boolean {
+  return shouldRun(guest) === true || assessment.isMissedForApplication === true
 }
 
 /** The owner of a guest with "Start at boot" expects it to come back with its node. */

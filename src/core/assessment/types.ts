@@ -96,6 +96,8 @@ export type GuestAssessment = Excused & {
   readonly cause?: GuestCause
   /** True if a person has stopped the guest, and does not expect it to come back by itself. */
   readonly isLeftOff: boolean
+  /** True if only an application that rings says that the guest should run, and it has stopped by itself. */
+  readonly isMissedForApplication?: boolean
   /** The details of a stop or a pause, for the sentences about it. */
   readonly stop?: GuestStop
   /** When the guest was first seen stopped. This identifies the stop. */

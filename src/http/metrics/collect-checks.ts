@@ -40,7 +40,8 @@ export async function collectChecks(
   })
   for (const alert of alerts) {
     // Deduplicate the findings by subject, because Prometheus rejects a scrape that contains the same series twice.
-    const findings = new Map(listActiveFindings(alert, context).map((finding) => [finding.subject, finding]))
+    const exported = [...listActiveFindings(alert, context), ...alert.findings.filter(({ isExported }) => isExported)]
+    const findings = new Map(exported.map((finding) => [finding.subject, finding]))
     for (const { subject, labels, series = [{}] } of findings.values()) {
       const alertLabels = checkAlertLabels(alert.name, qualifySubject(context.source, subject))
       for (const seriesLabels of series)

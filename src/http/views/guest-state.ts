@@ -1,7 +1,6 @@
 import type { GuestRow } from '../../api/page.ts'
-import { assessGuest, explainDelay, isWaived } from '../../core/assessment/assess.ts'
+import { assessGuest, explainDelay, isExpectedToRun, isWaived } from '../../core/assessment/assess.ts'
 import type { GuestAssessment } from '../../core/assessment/types.ts'
-import { shouldRun } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { toGuestRecordKey } from '../../core/problems/down/guests.ts'
 import { isReportedDown } from '../../core/queries/guest-reports.ts'
@@ -36,7 +35,8 @@ export function createGuestStateReader(daemon: Daemon, model: ClusterModel): (gu
     const { condition, cause, isLeftOff, stoppedMs } = assessment
     const downBy = downRecords.get(toGuestRecordKey(model.cluster, guest.id))?.by
     if (downBy === 'failure') return DOWN
-    const isMissed = condition === 'stopped' && !isLeftOff && (shouldRun(guest) === true || cause === 'failure')
+    const isMissed =
+      condition === 'stopped' && !isLeftOff && (isExpectedToRun(guest, assessment) || cause === 'failure')
     if (downBy === 'plan') return { state: 'shut down', tone: 'warning' }
     if (isMissed && isUnexcused(guest, assessment)) return DOWN
     return condition === 'stopped' || stoppedMs !== undefined ? STOPPED : { state: 'node off', tone: 'unknown' }

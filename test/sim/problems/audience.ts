@@ -35,6 +35,8 @@ export function settingsWith(alerts: object = {}) {
 /** Stands in for the notification services, and records what their readers see. */
 export class Audience {
   readonly arrivals: Arrival[] = []
+  /** While this is set, every service fails in a way that is worth a retry. */
+  isUnreachable = false
 
   listen(site: Site): void {
     for (const type of Object.keys(EDITS) as ChannelName[]) {
@@ -63,6 +65,14 @@ export class Audience {
     { message, edit, isSilentEdit }: SendRequest,
     atMs: number,
   ): Awaited<ReturnType<Notifier['send']>> {
+    if (this.isUnreachable)
+      return {
+        ok: false,
+        code: 'unreachable',
+        sentence: 'The service does not respond.',
+        retryAdvice: 'later',
+        mayHaveArrived: false,
+      }
     const inUtc = { ...message, timeZone: undefined }
     const common = { channel, atMs, message, text: `${titleLine(inUtc)}\n${plainText(inUtc)}` }
     const edits = EDITS[channel]

@@ -86,6 +86,8 @@ export type Finding = {
   readonly series?: readonly Labels[]
   /** The reason to suppress a new alert, such as a running backup. An alert that is already firing continues. */
   readonly suppressedBy?: string
+  /** Keeps a suppressed finding in the metric, because no Prometheus rule has the alert that reports it instead. */
+  readonly isExported?: boolean
   /** Identifies this occurrence of the problem. If the ID changes, the alert fires again even if it never resolved. */
   readonly occurrenceId?: string
 }

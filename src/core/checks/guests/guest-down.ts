@@ -1,4 +1,12 @@
-import { type AssessedGuest, assessGuest, explainDelay, findExcuse, isWaived } from '../../assessment/assess.ts'
+import {
+  type AssessedGuest,
+  assessGuest,
+  explainDelay,
+  findExcuse,
+  isExpectedToRun,
+  isLetRing,
+  isWaived,
+} from '../../assessment/assess.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import { describeStop, ranUntilLastReboot } from '../../cluster/guest-stops.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
@@ -21,7 +29,7 @@ const guestDown: CheckAlert = {
   stake: 'availability',
   subjectKind: 'guest',
   description:
-    'A guest is stopped even though it is set to start at boot or HA is configured to keep it running. The `no-alert` and `maintenance` tags silence this alert.',
+    'A guest is stopped even though it is set to start at boot or HA is configured to keep it running, or it has stopped by itself and has an application that rings. The `no-alert` and `maintenance` tags silence this alert.',
   firstStep: 'Start the guest, or tag it no-recover and no-alert if it is meant to be off.',
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
@@ -55,7 +63,7 @@ const guestDown: CheckAlert = {
   summary: (subjectName) => `${subjectName} is down but should be running`,
   findProblems: (context) =>
     listGuestsIn(context, 'stopped')
-      .filter(({ guest }) => shouldRun(guest) === true)
+      .filter((stopped) => isExpectedToRun(stopped.guest, stopped))
       .map((stopped) => toFinding(stopped, describeStoppedGuest(stopped.guest, context), context)),
   isKnown(context, subject) {
     if (!isGuestListFresh(context)) return false
@@ -64,6 +72,7 @@ const guestDown: CheckAlert = {
     const assessment = assessGuest(guest, context)
     if (isWaived(assessment)) return true
     if (isAwaitingHaRepair('PveGuestDown', subject, context)) return false
+    if (assessment.stop?.cause === 'unknown' && context.evidence.applications === undefined) return false
     return assessment.condition === 'stopped' && shouldRun(guest) === false
   },
   describeResolution: guestResolutionMessage((name, guest, context) => {
@@ -115,7 +124,8 @@ const LEFT_OFF = 'Its applications are down, and the watchdog will not start it.
 const guestStopped: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest',
-  description: 'A guest without "Start at boot" has stopped without a task, and has an application that rings.',
+  description:
+    'A guest without "Start at boot" has stopped without a task, and has an application that rings but may be off.',
   firstStep: 'If you did not shut it down, start it in Proxmox and check the node’s journal.',
   forMs: 3 * MINUTE,
   keepFiringMs: 0,
@@ -128,7 +138,10 @@ const guestStopped: CheckAlert = {
       .map((stopped) => {
         const { guest } = stopped
         const sentence = `${formatGuestName(guest)} on ${guest.node} ${describeStop({ cause: 'unknown' }, guest.node)}.`
-        return toFinding(stopped, `${sentence} ${LEFT_OFF}${explainStillDown(guest, context)}`, context)
+        const finding = toFinding(stopped, `${sentence} ${LEFT_OFF}${explainStillDown(guest, context)}`, context)
+        if (!stopped.isMissedForApplication || finding.suppressedBy !== undefined) return finding
+        // The Prometheus rule for `PveGuestDown` reads the exporter, which knows nothing of applications.
+        return { ...finding, suppressedBy: 'It is reported as down.', isExported: true }
       }),
   isKnown(context, subject) {
     if (!isGuestListFresh(context) || context.evidence.applications === undefined) return false
@@ -187,13 +200,19 @@ function hasStoppedWithApplication(guest: GuestModel, context: ClusterContext): 
 function hasWantedApplication(guest: GuestModel, context: ClusterContext): boolean {
   if (guest.template || isWaived(assessGuest(guest, context))) return false
   const applications = context.evidence.applications?.describe(guest).applications ?? []
-  return applications.some(({ origin, isIgnored }) => origin !== 'found' && !isIgnored)
+  return applications.some(isLetRing)
+}
+
+function explainWhyExpected(guest: GuestModel): string {
+  if (isManagedByHa(guest)) return 'HA is configured to keep it running'
+  return guest.onboot === false ? 'it has an application that rings' : 'it is set to start at boot'
 }
 
 export function describeStoppedGuest(guest: GuestModel, context: ClusterContext): string {
-  const reason = isManagedByHa(guest) ? 'HA is configured to keep it running' : 'it is set to start at boot'
-  const { stop } = assessGuest(guest, context)
-  const recordedCause = stop === undefined || stop.cause === 'unknown' ? '' : ` It ${describeStop(stop, guest.node)}.`
+  const { stop, isMissedForApplication } = assessGuest(guest, context)
+  const reason = explainWhyExpected(guest)
+  const isCauseTold = stop !== undefined && (stop.cause !== 'unknown' || isMissedForApplication)
+  const recordedCause = !isCauseTold ? '' : ` It ${describeStop(stop, guest.node)}.`
   // The record has no kills of HA guests, and none from before the watchdog started.
   const wasKilled = context.open('PveGuestOomKilled').some(({ subject }) => subject === guest.id)
   const cause = wasKilled ? ' The OOM killer terminated it because memory ran out.' : recordedCause

@@ -4,6 +4,7 @@ import { findAllowanceMs } from './allowances.ts'
 import {
   findDown,
   findRelapse,
+  hasAnsweredInThisRun,
   isOnlyLooping,
   isProvenDown,
   listLearning,
@@ -78,6 +79,7 @@ function toStatus(
     failedForMs: measureFailingMs(watched, id),
     relapse: findRelapse(watched, id),
     isAnswering: isProbed && reply?.outcome === 'answered' && backup?.failingSince[id] === undefined,
+    hasAnsweredSinceBoot: hasAnsweredInThisRun(watched, id),
     isStarting: mayBeStarting(watched, id),
     isStalled: stall?.isReported,
     hungBackup: stall?.isDown &&

@@ -49,6 +49,14 @@ export type RingReason =
   | { readonly kind: 'harm'; readonly incident?: number }
 
 /** The summary of a problem that has ended. */
+/** `guest` is an ID such as `qemu/100`, and `title` names the application with its guest. */
+export type AwaitedApplication = {
+  readonly cluster: string
+  readonly guest: string
+  readonly id: string
+  readonly title: string
+}
+
 export type ResolutionSummary = {
   /** When the last of its alerts and consequences ended. */
   readonly atMs: number
@@ -65,6 +73,8 @@ export type ResolutionSummary = {
   readonly calledDown?: { readonly guests: readonly string[]; readonly sentences: readonly string[] }
   /** The guests that were not back when it was written, in the form `main/qemu/100`. */
   readonly missingGuests?: readonly string[]
+  /** The applications that ring, and had not responded since their guest's start when it was written. */
+  readonly awaitedApplications?: readonly AwaitedApplication[]
   /** The guests of a group, such as `web1 (100)`. They may be deleted later. */
   readonly guestTitles?: readonly string[]
   /** How many guests of the failed hosts had started again, how many had not, and when the last one had. */

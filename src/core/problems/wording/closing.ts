@@ -1,11 +1,13 @@
 import { reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import type { AlertNames } from '../../alert-catalog/names.ts'
+import { ALL_CLEAR } from '../../ups/report.ts'
 import { formatPastSummary, formatRoundedDuration, mergeGuestDescriptions } from '../format.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import { countFailuresSince } from '../grouping/downtime.ts'
 import { isAboutDelivery, withoutOutlastedBoots } from '../grouping/members.ts'
 import type { ProblemRecord, ResolutionSummary, RingTopic } from '../grouping/record.ts'
 import { type Cause, getBeginMs, type ProblemMember } from '../grouping/types.ts'
+import { describeAwaitedApplications } from './awaited-applications.ts'
 import { type Bullet, formatBullets, truncateLines } from './bullets.ts'
 import { findGuestRepairMs } from './outage-end.ts'
 import { isListedConsequence, withOneQuorumLoss } from './problem.ts'
@@ -46,8 +48,10 @@ export function buildClosingText(
   const past = recalled.filter((member) => !isGroup && isWorthRecalling(member, cause, namedGuests))
   const listed = [...members.filter(({ alert }) => alert.status === 'firing'), ...past].map(({ alert }) => alert.id)
   const earlier = topics.filter(({ incident }) => incident === undefined || !listed.includes(incident))
+  const awaited = ending.isRelapsed ? [] : describeAwaitedApplications(ending)
   const summary = [
-    ...story,
+    ...story.filter((line) => line !== ALL_CLEAR || awaited.length === 0),
+    ...awaited,
     ...(isClean ? describeLength(record, ending) : []),
     ...new Set(earlier.map(({ sentence }) => `Earlier: ${sentence}.`)),
     ...formatSection('Still open:', [...stillOpen.map((sentence) => ({ sentence })), ...open]),

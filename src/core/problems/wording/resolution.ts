@@ -44,6 +44,7 @@ import {
   type ProblemMember,
 } from '../grouping/types.ts'
 import type { ProblemAlert } from '../types.ts'
+import { listAwaitedApplications } from './awaited-applications.ts'
 import { countGuests, findOverMs } from './outage-end.ts'
 import { listFrozenGuests } from './problem.ts'
 import { describeFailureCause, describeReboots } from './reboots.ts'
@@ -95,6 +96,7 @@ export function buildResolutionSummary(
     ...outsiders.map(({ summary }) => summary),
     ...(isUnread ? ['The state of its guests is unknown'] : []),
   ]
+  const awaitedApplications = isOutage(cause) || cause.kind === 'power' ? listAwaitedApplications(fates) : []
   const summary = {
     ...ending,
     lines: [
@@ -106,6 +108,7 @@ export function buildResolutionSummary(
     guestTitles: cause.kind === 'group' ? listGuestTitles(alerts) : undefined,
     stillOpen: [...guestSentences, ...otherSentences],
     missingGuests: missing.map(({ key }) => key),
+    ...(awaitedApplications.length > 0 && { awaitedApplications }),
     guests,
     writtenMs: site.now.wallMs,
     isFalseAlarm: cause.planned && cause.isPremature,

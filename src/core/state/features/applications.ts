@@ -370,6 +370,7 @@ export type ApplicationStatus = Application & {
   readonly relapse?: Relapse
   /** Whether it has answered its last probe. That is also known during a backup, in which its state is not. */
   readonly isAnswering?: boolean
+  readonly hasAnsweredSinceBoot?: boolean
   /** Set if it has not answered since a recent boot of its guest. */
   readonly isStarting?: boolean
   /** Set if it has failed for too long during a backup, and has not answered since. */

@@ -23,6 +23,7 @@ import {
 } from '../../../core/problems/posting/notify.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
 import type { ProblemMessage, ProblemSendOptions } from '../../../core/problems/posting/types.ts'
+import { withoutAnsweredApplications } from '../../../core/problems/wording/awaited-applications.ts'
 import { withoutRelapses } from '../../../core/problems/wording/relapses.ts'
 import { withoutReturnedGuests } from '../../../core/problems/wording/resolution.ts'
 import { findClockStep } from '../../../core/queries/clock-step.ts'
@@ -174,7 +175,10 @@ export function buildNextProblemMessage(
   const told =
     site === undefined
       ? { record, members }
-      : withoutRelapses(site, { record: withoutReturnedGuests(site, record), members })
+      : withoutRelapses(site, {
+          record: withoutAnsweredApplications(site, withoutReturnedGuests(site, record)),
+          members,
+        })
   return nextProblemMessage({
     ...loadSituation(tx, record, told.members),
     record: told.record,

@@ -30,16 +30,26 @@ test('a restart loop rings once, and restarts nothing', async () => {
 })
 
 deepTest.each([undefined, 'backup'])(
-  'a watched guest that stops without a task gets one warning (lock: %s)',
+  'a guest whose application rings does so once if it stops without a task (lock: %s)',
   async (lock) => {
-    const { wait, act, guest, guestPosts, requests } = await open(RESTART, { alerts })
+    const { wait, act, guest, guestPosts, requests } = await open(RESTART)
     act('guest-stop')
     guest.lock = lock
     await wait(22)
-    expect(guestPosts()).toEqual([expect.stringContaining('WARNING minecraft (103) has stopped')])
+    expect(guestPosts()).toEqual([expect.stringMatching(/CRITICAL minecraft \(103\) is down.*application that rings/s)])
     expect(requests()).toEqual([])
   },
 )
+
+deepTest('the stop of a guest whose application may be off only warns, until that time is over', async () => {
+  const { wait, act, guestPosts, requests } = await open({ guests: [{ ...CHECKED, downAfter: '30m' }] })
+  act('guest-stop')
+  await wait(29)
+  expect(guestPosts()).toEqual([expect.stringContaining('WARNING minecraft (103) has stopped')])
+  await wait(6)
+  expect(guestPosts().slice(1)).toEqual([expect.stringContaining('CRITICAL minecraft (103) is down')])
+  expect(requests()).toEqual([])
+})
 
 deepTest.each([
   ['is shut down in Proxmox', RESTART, 'guest-shutdown', undefined],

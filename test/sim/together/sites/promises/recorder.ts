@@ -103,7 +103,7 @@ export class GuestRecorder {
   }
 
   #isCovered(guest: Guest): boolean {
-    const shouldRun = guest.onboot || isHaManaged(this.#site.cluster, guest)
+    const shouldRun = guest.onboot || isHaManaged(this.#site.cluster, guest) || hasRingingApplication(this.#spec, guest)
     const isRinging = !this.#hadApplication.has(guest) || hasRingingApplication(this.#spec, guest)
     return shouldRun && isRinging && !isProvider(guest)
   }
