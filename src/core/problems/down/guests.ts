@@ -1,5 +1,5 @@
 import { findReportedCondition, reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
-import { type AssessedGuest, assessGuest } from '../../assessment/assess.ts'
+import { type AssessedGuest, assessGuest, START_MS } from '../../assessment/assess.ts'
 import type { GuestAssessment } from '../../assessment/types.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
 import { wasRunningOn } from '../../cluster/guest-runs.ts'
@@ -128,11 +128,24 @@ function observeGuest(assessed: AssessedGuest, key: string, host: string, eviden
     isUnprobed: wait?.isPaused || undefined,
     excusedMs: wait?.pausedMs,
   } as const
-  if (known !== undefined) return { ...known, ...current }
+  if (known !== undefined) return { ...known, ...current, retry: followRetry(known, assessed, evidence) }
   if (downHost !== undefined && wasRunningOn(run, guest.node, downHost.sinceMs)) return { ...downHost, ...current }
   if (isByPlan) return { ...current, host, by: 'plan', sinceMs: site.now.wallMs }
   const sinceMs = downMs ?? reports.find((alert) => alert.downMs)?.downMs ?? findCrashMs(guest, context)
   return sinceMs === undefined ? undefined : { ...current, host, by: 'failure', sinceMs }
+}
+
+/** The owner who was woken for a stopped guest may start it and go back to bed, so that start gets a time of its own. */
+function followRetry(
+  known: DownRecord,
+  { condition, wait }: AssessedGuest,
+  { site, reports }: Evidence,
+): DownRecord['retry'] {
+  if (condition === 'stopped') return known.woken.length > 0 && reports.length > 0 ? {} : undefined
+  if (known.retry === undefined || wait === undefined) return known.retry
+  const latestMs = site.now.wallMs + START_MS
+  // The clock may have been set back.
+  return { deadlineMs: Math.min(known.retry.deadlineMs ?? latestMs, latestMs) }
 }
 
 function isStoppedByPlan({ id }: GuestModel, { site, context }: Evidence): boolean {

@@ -26,7 +26,8 @@ export function followDown(site: Site, alerts: readonly ProblemAlert[], before: 
       woken: [],
       ...seen,
     }
-    const record = { ...first, repair: seen.repair, alerts: seen.alerts, isUnprobed: seen.isUnprobed }
+    const { repair, alerts, isUnprobed, retry } = seen
+    const record = { ...first, repair, alerts, isUnprobed, retry }
     return setClock(record, isOnBattery || record.isUnprobed || isCutOff(site, record.host), site.now.wallMs)
   }
   const hosts = observeHosts(site, alerts, known).map(follow)

@@ -26,6 +26,8 @@ export type DownRecord = {
   readonly isUnprobed?: true
   /** The channels that have accepted a ring for it. */
   readonly woken: readonly string[]
+  /** Set for a guest that has rung while it was stopped. If it then sticks in a boot, it rings again at `deadlineMs`. */
+  readonly retry?: { readonly deadlineMs?: number }
 }
 
 /** An observation has the fields that the current state shows. A guest can take the rest from the record of its host. */

@@ -95,6 +95,7 @@ function toRingReasons(need: Need, situation: Situation, channel: string | undef
       return [
         ...ofRecord(need.record),
         ...(need.kind === 'overdue' ? listOutlastingReasons(need.record, situation, channel) : []),
+        ...listStuckRetryReasons(need.record, situation),
       ]
     case 'cause':
       return [ofProblem]
@@ -125,6 +126,13 @@ function listOutlastingReasons(
   const guest = members.find(({ alert }) => record.alerts.includes(alert.fingerprint))?.alert.labels.guest
   const first = members.find(({ alert }) => alert.name === 'PveApplicationDown')?.alert
   return first?.status === 'resolved' && first.labels.guest !== guest ? [{ kind: 'harm', incident: first.id }] : []
+}
+
+/** The ring for a stopped guest does not cover a later boot in which it sticks. Guests that stick together ring once. */
+function listStuckRetryReasons({ retry, alerts, isUnprobed }: DownRecord, { members, nowMs }: Situation): RingReason[] {
+  if (retry?.deadlineMs === undefined || nowMs < retry.deadlineMs || isUnprobed) return []
+  const stuck = members.find(({ alert }) => alert.name === 'PveGuestStuck' && alerts.includes(alert.fingerprint))
+  return stuck === undefined ? [] : [{ kind: 'harm', incident: findFirstOfKind(stuck, members).id }]
 }
 
 function isQuiet({ alerts }: DownRecord, members: readonly ProblemMember[]): boolean {

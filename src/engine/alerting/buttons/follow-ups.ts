@@ -6,11 +6,13 @@ import { acknowledgeIncident, markNotified } from '../../../core/alerts/incident
 import { type KeyRecord, sharesIncident } from '../../../core/buttons/keys.ts'
 import { ORDERED_BOOT_MS } from '../../../core/guests/recover.ts'
 import { findRestartStage } from '../../../core/guests/remedies.ts'
+import { toGuestRecordKey } from '../../../core/problems/down/guests.ts'
 import { findLingeringAlerts, toProblemAlert } from '../../../core/problems/grouping/alerts.ts'
 import { getChannelRecord } from '../../../core/problems/grouping/record.ts'
 import { HOUR_MS, MINUTE_MS } from '../../../core/time.ts'
 import { openCall } from '../grouping/notifications.ts'
 import { writeIncidentChange } from '../intake/incidents.ts'
+import { markRetryRung } from '../problems/down-list.ts'
 import { isHeldByQuietHours, listReceivers } from '../problems/messages.ts'
 import { findIncidentProblem, listRelatedIncidentIds, problemGroupName } from '../problems/records.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
@@ -80,6 +82,7 @@ function followRemedy(tx: AlertTransaction, key: KeyRecord, usedMs: number): voi
   if (Math.abs(tx.nowMs - usedMs) < waitMs) return
   endAcknowledgements(tx, key, Number.POSITIVE_INFINITY)
   settle(tx, key, 'unhelped')
+  markRetryRung(tx, toGuestRecordKey(key.offer.target?.cluster, key.offer.target?.guest ?? ''))
   call(tx, incident, 'unhelped')
 }
 

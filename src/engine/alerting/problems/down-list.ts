@@ -36,6 +36,14 @@ export function refreshDownList(tx: AlertTransaction, site: Site, alerts: readon
   return list
 }
 
+/** Records that a ring has said that the start of a guest has not helped, so that its stuck boot does not ring too. */
+export function markRetryRung(tx: AlertTransaction, key: string): void {
+  const list = getDownList(tx)
+  if (list?.records.some((record) => record.key === key && record.retry !== undefined) !== true) return
+  const records = list.records.map((record) => (record.key === key ? { ...record, retry: undefined } : record))
+  saveDownList(tx, { ...list, records })
+}
+
 /** Records that a channel has accepted a ring for the things with these keys. */
 export function markWoken(tx: AlertTransaction, channel: string, keys: ReadonlySet<string>): void {
   const list = keys.size === 0 ? undefined : getDownList(tx)

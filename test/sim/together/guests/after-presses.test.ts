@@ -42,6 +42,16 @@ test('the post that supersedes a ring has its buttons', async () => {
   expect(phone.posts.at(-1).labels).toEqual(['Acknowledge', 'Start guest'])
 })
 
+test('a guest that sticks in the boot that a press has begun rings only once more', async () => {
+  const { phone, guest, act, wait } = await fail('guest-oom')
+  await wait(3)
+  phone.press('Start guest')
+  await wait(2, () => guest.running)
+  act('guest-hang')
+  await wait(25)
+  expect(phone.rings.length).toBe(2)
+})
+
 test('a guest that is killed again after its start rings once more', async () => {
   const { phone, press, wait, act } = await fail('guest-oom')
   await press('Start guest')

@@ -132,6 +132,40 @@ deepTest(
   },
 )
 
+/** Crashes a node whose guests wiki and minecraft lack "Start at boot" and are left down, and waits for the ring. */
+async function loseGuests() {
+  const audience = new Audience()
+  const prepare = ({ cluster }) =>
+    Object.assign(
+      cluster.guests.find(({ name }) => name === 'wiki'),
+      { onboot: false },
+    )
+  const night = await openWithApplications({}, { audience, prepare, sections: { guests: { restart: false } } })
+  const rings = () => audience.on('slack').flatMap(({ text }) => (/CRITICAL/.test(text) ? text.split('\n')[0] : []))
+  await night.wait(5)
+  night.site.act(CRASH)
+  await night.wait(20)
+  expect(rings()).toEqual([expect.stringContaining('2 guests are still down')])
+  night.act('guest-start')
+  await night.wait(2, () => night.guest.running)
+  return { ...night, rings }
+}
+
+test('a lost guest that has rung, and sticks in the boot that its owner starts, rings once more after 15 minutes', async () => {
+  const { act, wait, rings } = await loseGuests()
+  act('guest-hang')
+  await wait(14.5)
+  expect(rings()).toHaveLength(1)
+  await wait(20)
+  expect(rings().slice(1)).toEqual([expect.stringContaining('minecraft (103) shows no sign of life')])
+})
+
+deepTest('a lost guest whose start helps does not ring again, although another is still down', async () => {
+  const { wait, rings } = await loseGuests()
+  await wait(20)
+  expect(rings()).toHaveLength(1)
+})
+
 deepTest('a stuck VM whose process dies remains one problem', async () => {
   const { act, wait, stick, posts } = await open({})
   act(CRASH)
