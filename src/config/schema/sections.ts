@@ -109,7 +109,7 @@ export const recoverySchema = section({
   onWedged: wedgedActionSchema
     .default('alert')
     .describe(
-      'What to do if a host’s kernel responds but its services do not: `alert` only sends an alert, and `cycle` power-cycles the host.',
+      'What to do if a host’s kernel or one of its guests responds, but its services do not: `alert` only sends an alert, and `cycle` power-cycles the host.',
     ),
   acceptSelfCut: z
     .boolean()

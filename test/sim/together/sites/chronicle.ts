@@ -12,6 +12,7 @@ import { runsOnlyForBackup } from './backups.ts'
 import { BootLog } from './boot-log.ts'
 import { NAS } from './build.ts'
 import { GuestLog } from './guest-log.ts'
+import { WitnessLog } from './witness-log.ts'
 
 /** pvestatd and the watchdog each take up to ten seconds to see that a guest has stopped. */
 const GUEST_POLL_MS = 20_000
@@ -87,6 +88,7 @@ export class Chronicle {
   readonly acknowledged = new Set<string>()
   readonly guests: GuestLog
   readonly boots: BootLog
+  readonly witnesses: WitnessLog
   pausedUntilMs = 0
   wasDamagedInPowerFailure = false
   mainsChangedAtMs = 0
@@ -111,6 +113,7 @@ export class Chronicle {
     this.#site = site
     this.guests = new GuestLog(site, this)
     this.boots = new BootLog(site, this)
+    this.witnesses = new WitnessLog(site)
   }
 
   /** Whether the mains are off, or have come back so recently that the plan may still be starting the site. */
@@ -233,6 +236,7 @@ export class Chronicle {
     }
     for (const guest of cluster.guests) this.#followGuest(guest)
     this.guests.update()
+    this.witnesses.update()
     for (const node of cluster.nodes) {
       const guests = cluster.guests.filter((guest) => guest.node === node.name && !this.#absences.has(guest))
       const { state, sinceMs } = node.host

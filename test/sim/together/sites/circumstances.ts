@@ -75,10 +75,6 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'router stopped on a running node':
       router?.by === 'watchdog' && routerHost?.state === 'up' && routerHost.sinceMs < router.atMs,
     'no way to tell': !network.isRouting || !watchdogs.some(({ isRunning }) => isRunning),
-    'cut off, with the leader outside':
-      subjectNode !== undefined &&
-      chronicle.isCutOff(subjectNode) &&
-      watchdogs.some(({ guest, daemon }) => !guest && daemon?.state().liveRound.now?.pair?.role === 'leader'),
     'own guest without quorum': ownNode?.host.state === 'up' && !ownNode.quorate && !watchdog.isRunning,
     'card dead': world.hosts.some(({ name, isNetworkDown }) => name === subject && isNetworkDown),
     'rebooting after a panic': chronicle.panicked.has(subject),
@@ -117,6 +113,7 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       chronicle.stoppedGuests.get(subjectGuest)?.isThroughProxmox === false,
     'upsd shut down by its owner': chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.by === 'owner',
     'only its power devices in reach': network.isSwitchDown,
+    'nothing else to fall silent': spec.upses === undefined || spec.upsd !== undefined,
     'several subnets': spec.subnets !== undefined,
     'firmware stays off':
       traitsOf(spec).firmware !== 'powers on' &&

@@ -122,12 +122,18 @@ export class CutRules {
     if (before.state === 'wedged' && this.#spec.onWedged !== 'cycle')
       return ['cut while healthy', 'while its kernel responded, and without `onWedged: cycle`']
     if (before.state !== 'up' && before.state !== 'shutting-down') return undefined
-    if (before.carriesWatchdog) return ['cut itself', 'although the watchdog ran on it']
+    const mayCutLiveNode = this.#spec.onWedged === 'cycle'
+    // The outside instance of a pair may cut the node of the other one, which shows life only through a working card.
+    const isLeftToOther =
+      this.#spec.watchdog === 'pair' && before.isCutOff && (mayCutLiveNode || node.host.isNetworkDown)
+    if (before.carriesWatchdog && !isLeftToOther) return ['cut itself', 'although the watchdog ran on it']
+    if (before.isCutOff && !mayCutLiveNode && this.#chronicle.witnesses.showsLife(node, PROBE_MS))
+      return ['cut while its guests responded', 'although one of its guests responded, and without `onWedged: cycle`']
     // A node that nobody can hear cannot be told from a hung one, and the power cycle brings its network back.
     if (before.isCutOff && !(this.#spec.rescue === 'installed' && !node.host.isNetworkDown)) return undefined
     // Without a peer to vouch for it, a node whose only probed service has failed is what the manual calls wedged.
     const isAlone = !this.#site.cluster.nodes.some((peer) => peer !== node && peer.running)
-    if (node.host.isWebServiceBroken && isAlone && this.#spec.onWedged === 'cycle') return undefined
+    if (node.host.isWebServiceBroken && isAlone && mayCutLiveNode) return undefined
     const count = increment(this.#mistakeCounts, node)
     return count === 1 ? ['cut while healthy', `while ${before.state}`] : ['cut again', 'a second time while it ran']
   }

@@ -220,6 +220,7 @@ export class Faults {
   #damageDatabase(): boolean {
     this.#chronicle.wasDamagedInPowerFailure ||= this.#chronicle.isPowerFailure
     this.#chronicle.isResumeDue = true
+    this.#chronicle.witnesses.forget()
     this.#chronicle.boots.forget()
     this.#site.watchdog.damageDatabase()
     return true

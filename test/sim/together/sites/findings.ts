@@ -1,6 +1,7 @@
 /** What the judge can find, by the number of the rule that it breaks. */
 export const RULES = {
   'cut while healthy': 1,
+  'cut while its guests responded': 1,
   'cut while booting': 1,
   'cut in its firmware': 1,
   'cut while held': 1,
@@ -90,7 +91,6 @@ export type Circumstance =
   | 'router down'
   | 'router stopped on a running node'
   | 'no way to tell'
-  | 'cut off, with the leader outside'
   | 'own guest without quorum'
   | 'reset by hand'
   | 'started ahead of the plan, without a meter'
@@ -112,6 +112,7 @@ export type Circumstance =
   | 'pveproxy down since the shutdown'
   | 'upsd shut down by its owner'
   | 'only its power devices in reach'
+  | 'nothing else to fall silent'
   | 'switch just back'
   | 'several subnets'
   | 'single node'

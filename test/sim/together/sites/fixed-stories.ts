@@ -1182,4 +1182,22 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [2, 'guest backup', 'photos', 15],
     ],
   },
+  'a single node that has lost its address is not cut while the follower on it responds': {
+    broke: 'cut itself',
+    site: { nodes: '1', watchdog: 'pair' },
+    episodes: [
+      [0.3, 'panic', 'pve1'],
+      [34, 'address lost', 'pve1', 12],
+    ],
+  },
+  'a single node with another address is not cut while an application on it responds, and rings': {
+    broke: 'cut while its guests responded',
+    site: { nodes: '1', application: { guest: 'postgres', restart: false } },
+    episodes: [[0.1, 'address changed', 'pve1', 25]],
+  },
+  'a single node that carries the router is not cut if a switch hides the UPS server too': {
+    broke: 'cut while healthy',
+    site: { nodes: '1', router: 'guest', upses: 'one' },
+    episodes: [[0.1, 'switch fails', '', 15]],
+  },
 }

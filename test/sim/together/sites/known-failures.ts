@@ -211,17 +211,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'cut while booting', 'started ahead of the plan, without a meter'),
   },
   {
-    title: 'a single node that has lost its address is cut, although a follower on it shows that its guests run',
-    story: {
-      site: { nodes: '1', watchdog: 'pair' },
-      episodes: [
-        [0.3, 'panic', 'pve1'],
-        [34, 'address lost', 'pve1', 12],
-      ],
-    },
-    matches: (finding) => is(finding, 'cut itself', 'single node', 'cut off, with the leader outside'),
-  },
-  {
     title: 'a node that HA has reset after its only peer hung is cut if it boots slowly',
     story: { site: { nodes: '2', ha: 'yes', bootSeconds: '360' }, episodes: [[0.402, 'hang', 'pve1']] },
     matches: (finding) => is(finding, 'cut while booting', 'reset by HA without quorum'),

@@ -54,10 +54,11 @@ export class RingRules {
   }
 
   inspect(): void {
-    const { cluster, time } = this.#site
+    const { cluster, network, time } = this.#site
     this.isRingDue = false
     for (const node of cluster.nodes) {
-      const isDown = node.host.isNetworkDown || this.#chronicle.absenceOf(node) !== undefined
+      const isOutOfReach = node.host.isNetworkDown || network.lostAddresses.has(node.address)
+      const isDown = isOutOfReach || this.#chronicle.absenceOf(node) !== undefined
       const outage = this.#track(this.#outages, node, isDown)
       if (outage && !this.#mayNodeBeDown(node) && this.#countTime(outage)) this.#awaitRing(node, outage, DEADLINE_MS)
     }

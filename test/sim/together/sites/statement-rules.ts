@@ -130,11 +130,12 @@ export class StatementRules {
       this.#report('untrue', name, `"${sentence}", but ${name} was not ${statement}`)
   }
 
-  /** From outside, a node that has lost its network is down. So are its guests, unless another node sees them. */
+  /** From outside, a node that has lost its network is down. So are its guests, unless another node or one of them is heard. */
   #isUnreachable(subject: ClusterNode | Guest): boolean {
     const { cluster, network } = this.#site
     if (!('vmid' in subject)) return subject.host.isNetworkDown || network.lostAddresses.has(subject.address)
-    return cluster.nodes.some((node) => node.name === subject.node && this.#chronicle.isCutOff(node))
+    const node = cluster.nodes.find(({ name }) => name === subject.node)
+    return node !== undefined && this.#chronicle.isCutOff(node) && !this.#chronicle.witnesses.showsLife(node)
   }
 
   /** A node whose hang was ended by a command to its outlet has been power-cycled, whichever instance sent it. */
