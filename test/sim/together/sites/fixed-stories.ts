@@ -1200,4 +1200,24 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
     site: { nodes: '1', router: 'guest', upses: 'one' },
     episodes: [[0.1, 'switch fails', '', 15]],
   },
+  'a single node with the router is not cut on battery if only its outlet is in reach': {
+    broke: 'cut blindly',
+    site: {
+      nodes: '1',
+      version: '7.4',
+      storage: 'nas guest',
+      guestStop: 'quickest',
+      router: 'guest',
+      upses: 'one',
+      watts: '32 and 140',
+      onWedged: 'cycle',
+      bootSeconds: '30',
+      primary: 'upsmon',
+    },
+    episodes: [
+      [0.148, 'switch fails', '', 8],
+      [21.116, 'switch fails', '', 12],
+      [26.088, 'blackout', '', 40],
+    ],
+  },
 }

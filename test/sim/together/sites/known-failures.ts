@@ -274,29 +274,19 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'storage stopped', 'cables swapped', 'no quorum'),
   },
   {
-    title: 'a single node with the router is called down, and is cut on battery, if only its outlet is in reach',
+    title:
+      'a single node with the router and upsd is called down, and is cut on battery, if only its outlet is in reach',
     story: {
-      site: {
-        nodes: '1',
-        version: '7.4',
-        storage: 'nas guest',
-        guestStop: 'quickest',
-        router: 'guest',
-        upses: 'one',
-        watts: '32 and 140',
-        onWedged: 'cycle',
-        bootSeconds: '30',
-        primary: 'upsmon',
-      },
+      site: { nodes: '1', router: 'guest', upses: 'one', upsd: 'node', bootSeconds: '30' },
       episodes: [
-        [0.148, 'switch fails', '', 8],
-        [21.116, 'switch fails', '', 12],
-        [26.088, 'blackout', '', 40],
+        [0.148, 'switch fails', '', 15],
+        [5, 'blackout', '', 10],
       ],
     },
     matches: (finding) =>
-      is(finding, 'cut blindly', 'single node', 'router is a guest', 'only its power devices in reach') ||
-      is(finding, 'untrue', 'single node', 'router is a guest', 'switch just back'),
+      finding.circumstances.includes('nothing else to fall silent') &&
+      (is(finding, 'cut blindly', 'single node', 'router is a guest', 'only its power devices in reach') ||
+        is(finding, 'untrue', 'single node', 'router is a guest', 'switch just back')),
   },
   {
     title: 'a node is woken if the watchdog missed its shutdown, and a blackout followed at once',
