@@ -1,5 +1,5 @@
 import type { ClusterContext } from '../checks/frame/check.ts'
-import { serviceStopsReading } from '../checks/nodes/service-stops.ts'
+import { lastReloadReading, serviceStopsReading } from '../checks/nodes/service-stops.ts'
 import { explainStoppedServices, isStopAlertDue } from '../checks/nodes/services.ts'
 import { isFailedDaemon, listStartableDaemons } from '../cluster/daemons.ts'
 import type { ClusterModel } from '../cluster/model-types.ts'
@@ -11,6 +11,8 @@ const UNCONFIRMED_MAX_AGE_MS = 20_000
 const FAILED_MAX_AGE_MS = 60_000
 /** With this interval, a failure is still reported within three minutes. */
 const WITHOUT_JOURNAL_MAX_AGE_MS = 120_000
+/** Packages may still be installed for this long after a reload. */
+const UPGRADE_QUIET_MS = 5 * 60_000
 
 /** Reports whether the services must be read before their next poll, because one is down or no journal would say so. */
 export function areServicesDue({ model, evidence, open }: ClusterContext): boolean {
@@ -37,11 +39,24 @@ export function listFailedServices(context: ClusterContext): readonly FailedServ
     if (inMaintenance || explainStoppedServices(node, context) !== undefined) return []
     // The lines that have not been read yet may show that a person has stopped the daemon.
     if (context.evidence.isJournalBehind?.(name)) return []
-    const stops = context.journal(serviceStopsReading, name)
+    if (mayBeUpgrading(context, name)) return []
     return listStartableDaemons(services.value, isInCluster)
-      .filter((service) => stops?.[service] === undefined && !wasStoppedInProxmox(model, name, service))
+      .filter((service) => hasCrashed(context, name, service) && !wasStoppedInProxmox(model, name, service))
       .map((service) => ({ node: name, service, isInCluster }))
   })
+}
+
+function mayBeUpgrading(context: ClusterContext, node: string): boolean {
+  const reloadMs = context.journal(lastReloadReading, node)
+  return reloadMs !== undefined && Math.abs(context.model.at.wallMs - reloadMs) < UPGRADE_QUIET_MS
+}
+
+/** Lines that were missed may have shown a stop, so the journal has to show the crash, unless it is never read. */
+function hasCrashed(context: ClusterContext, node: string, service: string): boolean {
+  const { ignoresJournals, journalErrors } = context.evidence
+  const stop = context.journal(serviceStopsReading, node)?.[service]
+  if (stop !== undefined) return stop === 'crashed'
+  return ignoresJournals === true || journalErrors?.[node]?.code === 'forbidden'
 }
 
 /** A stop leaves a unit failed if systemd has to kill it. Its task shows that even without the journal. */

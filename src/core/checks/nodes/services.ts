@@ -19,7 +19,7 @@ import {
 } from '../frame/check.ts'
 import { buildMetricSamples, findNodeByName } from '../frame/subjects.ts'
 import { splitNodeSubject } from './persistent-faults.ts'
-import { serviceStopsReading } from './service-stops.ts'
+import { lastReloadReading, serviceStopsReading } from './service-stops.ts'
 
 const CLOCK_DRIFT_IMPACT = 'its clock will drift'
 
@@ -186,7 +186,7 @@ export const essentialServices: Check = {
   title: 'Essential services',
   area: 'nodes',
   sections: ['services'],
-  quotedJournals: [serviceStopsReading],
+  quotedJournals: [serviceStopsReading, lastReloadReading],
   alerts: { PveServiceDown: serviceDown },
   metrics: {
     proxmox_watchdog_cluster_node_service_running: {

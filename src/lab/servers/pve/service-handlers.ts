@@ -36,7 +36,8 @@ function serviceState({ node, cluster }: ApiCall, name: string): readonly string
 /** The request succeeds even if the start fails. Only the task shows that. */
 export const handleServiceStart: RouteHandler = (call) => {
   const service = requireService(call)
-  const status = startService(call.node, service) ? 'OK' : `command 'systemctl start ${service}' failed: exit code 1`
+  const isRunning = startService(call.world, call.cluster, call.node, service)
+  const status = isRunning ? 'OK' : `command 'systemctl start ${service}' failed: exit code 1`
   return startTask(call, 'srvstart', service, 1_000, status)
 }
 

@@ -61,8 +61,16 @@ export function actOnService(
 }
 
 /** Starts a service as `systemctl start` does, even if a person has stopped it. Reports whether it runs. */
-export function startService({ health }: Node, service: string): boolean {
-  if (health.stoppedServices.get(service) === 'broken') return false
-  health.stoppedServices.delete(service)
+export function startService(world: World, cluster: Cluster, node: Node, service: string): boolean {
+  const { stoppedServices } = node.health
+  if (!stoppedServices.has(service)) return true
+  const log = (text: string) => appendJournal(world, cluster, node, 'systemd', text)
+  log(`Starting ${service}.service...`)
+  if (stoppedServices.get(service) === 'broken') {
+    log(`${service}.service: Failed with result 'exit-code'.`)
+    return false
+  }
+  stoppedServices.delete(service)
+  log(`Started ${service}.service.`)
   return true
 }

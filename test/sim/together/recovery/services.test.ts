@@ -278,6 +278,47 @@ describe('starting a failed service', () => {
     expect(night.countStarts()).toBe(1)
   })
 
+  test('a service that was killed in a stop is reported and stays off if the journal has lost those lines', async () => {
+    const night = await open(LONE)
+    night.site.cluster.nodes[0].health.stoppedServices.set('pvescheduler', 'crashed')
+    await night.wait(8)
+    expect([night.alert('pvescheduler'), night.countStarts()]).toEqual(['firing', 0])
+    expect(night.text()).toContain('systemctl start pvescheduler')
+  })
+
+  test('a service that was killed in a stop stays off on Proxmox VE 7, whose journal names no unit there', async () => {
+    const night = await open({ ...LONE, version: '7.4' })
+    night.log('Stopping PVE Status Daemon...')
+    night.act('stop', 'pvestatd')
+    night.log('Stopped PVE Status Daemon.')
+    await night.wait(3)
+    expect([night.alert('pvestatd'), night.countStarts()]).toEqual(['firing', 0])
+  })
+
+  test('a crashed service is started if the owner has turned the journals off', async () => {
+    const night = await open(LONE, ({ proxmox }) => Object.assign(proxmox[0], { journals: false }))
+    night.act('stop', 'pvestatd')
+    await night.wait(4)
+    expect(night.countStarts()).toBe(1)
+  })
+
+  test.each(['Reloading.', 'Reloading...', `Reloading ${PVESTATD}...`])(
+    'a service that fails during an upgrade by hand is reported, and started only afterwards: %s',
+    async (line) => {
+      const night = await open(LONE)
+      night.log(line)
+      night.act('stop', 'pvestatd')
+      await night.wait(3)
+      night.site.kill(0)
+      await night.wait(1)
+      night.log(line)
+      await night.wait(4)
+      expect([night.alert('pvestatd'), night.countStarts()]).toEqual(['firing', 0])
+      await night.wait(3)
+      expect(night.countStarts()).toBe(1)
+    },
+  )
+
   deepTest('a service that fails after an earlier clean stop is started', async () => {
     const night = await open(LONE)
     night.log(`Stopping ${PVESTATD}...`)
