@@ -2,7 +2,7 @@ import type { GuestRuns } from './guest-runs.ts'
 import { isStartTask } from './guest-tasks.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
 import { getNodeTimes, STATUS_LAG_S } from './node-times.ts'
-import { isRunning, isTaskSuccessful } from './tasks.ts'
+import { getTaskBootS, isRunning, isTaskSuccessful } from './tasks.ts'
 import type { Task } from './types.ts'
 
 // At each boot, pve-guests.service runs `startall` as root@pam, even on a node without guests. There is no such task while
@@ -12,6 +12,8 @@ export type Startall = {
   readonly state: 'running' | 'ended' | 'stopped'
   /** A time within the boot, in seconds on the node's clock. It is that of the task, if that was found. */
   readonly atS: number
+  /** The ID of the task, if its date is wrong. */
+  readonly misdatedUpid?: string
 }
 
 export type StartallEvidence = {
@@ -21,8 +23,14 @@ export type StartallEvidence = {
   readonly taskLog?: { readonly node: string; readonly tasks: readonly Task[] }
 }
 
+/** The `startall` of an earlier boot, and when that boot began. */
+type EarlierStartall = Startall & { readonly bootedS: number }
+
+/** Two estimates of when the same boot began differ by less than this. */
+const SAME_BOOT_S = 60
+
 /** Returns the `startall` of a node's current boot, or undefined if nothing shows that it has begun. */
-export function findStartall(node: string, evidence: StartallEvidence): Startall | undefined {
+export function findStartall(node: string, evidence: StartallEvidence, last?: EarlierStartall): Startall | undefined {
   const { model, taskLog } = evidence
   const ownLog = taskLog?.node === node ? taskLog.tasks : undefined
   const isCandidate = (task: Task) =>
@@ -33,8 +41,47 @@ export function findStartall(node: string, evidence: StartallEvidence): Startall
   )
   const task = [...byId.values()].sort((a, b) => a.startS - b.startS).find((each) => !hasSkippedGuest(each, evidence))
   if (task !== undefined) return { state: getState(task), atS: getTaskTimeS(task) }
-  if (ownLog === undefined || !isShownByRunningGuests(node, ownLog, evidence)) return undefined
+  if (ownLog === undefined) return undefined
+  const misdated = findMisdatedStartall(node, ownLog, last, evidence)
+  if (misdated !== undefined) return misdated
+  if (!isShownByRunningGuests(node, ownLog, evidence)) return undefined
   return { state: 'ended', atS: getNodeTimes(model, node).nowS }
+}
+
+/** Returns the latest `startall` in a node's own log, if its date is wrong and nothing places it in an earlier boot. */
+function findMisdatedStartall(
+  node: string,
+  log: readonly Task[],
+  last: EarlierStartall | undefined,
+  evidence: StartallEvidence,
+): Startall | undefined {
+  const { model, runs } = evidence
+  const { nowS, bootedS } = getNodeTimes(model, node)
+  // The log is in the order in which the tasks ended, latest first, whatever the clock said (PVE/API2/Tasks.pm).
+  const index = log.findIndex(({ type, user }) => type === 'startall' && user === 'root@pam')
+  const task = log[index]
+  const isLast = (each: Task) =>
+    each.type === 'startall' && (each.upid === last?.misdatedUpid || [each.startS, each.endS].includes(last?.atS ?? 0))
+  if (task?.endS === undefined || bootedS === undefined || isLast(task)) return undefined
+
+  const taskBootS = getTaskBootS(task)
+  const hasSameClock = (atS = 0) => Math.abs(atS - taskBootS) < SAME_BOOT_S
+  const toTimeS = (each: Task) => bootedS + each.startS - getTaskBootS(each)
+  const fitsThisBoot = (each: Task) =>
+    isInCurrentBoot(each, model) || (hasSameClock(getTaskBootS(each)) && toTimeS(each) <= nowS)
+  if (!log.slice(0, index + 1).every(fitsThisBoot)) return undefined
+
+  const { endS } = task
+  const earlier = log.slice(index + 1)
+  const isOutOfOrder = endS > nowS + STATUS_LAG_S || earlier.some((each) => (each.endS ?? 0) > endS + SAME_BOOT_S)
+  // A boot that no watchdog saw began after the guests had last been seen running.
+  const wasRunningThen = Object.values(runs).some(
+    (run) => run?.node === node && taskBootS + SAME_BOOT_S < (run.seenS ?? 0) && (run.seenS ?? 0) < bootedS,
+  )
+  const isWithinLastBoot = earlier.some(isLast) && wasRunningThen && !hasSameClock(last?.bootedS)
+  const listed = model.tasks.find(({ upid }) => upid === task.upid) ?? task
+  if (!(isOutOfOrder || isWithinLastBoot) || hasSkippedGuest(listed, evidence)) return undefined
+  return { state: getState(listed), atS: toTimeS(task), misdatedUpid: task.upid }
 }
 
 /** The clock may be set while a task runs, so its end is preferred. But a task that a crash has cut short ends in the next boot. */

@@ -53,7 +53,8 @@ function updateNodeRun(node: string, before: NodeRun | undefined, evidence: Node
 function updateBoots(node: string, run: NodeRun, evidence: NodeEvidence): NodeRun['boots'] {
   const { nowS, bootedS = 0, bootId } = getNodeTimes(evidence.model, node)
   const known = findCurrentBoot(run, node, evidence.model)
-  const startall = known === undefined || known.state === 'running' ? findStartall(node, evidence) : undefined
+  const last = run.boots.findLast((each) => each !== known)
+  const startall = known === undefined || known.state === 'running' ? findStartall(node, evidence, last) : undefined
   const boot = known ?? (startall && { ...startall, bootedS, bootId, isAfterFailure: bootedS > run.sinceS })
   if (boot === undefined) return run.boots
   const earlier = run.boots.filter((each) => each !== known && Math.abs(nowS - each.atS) < MEMORY_S)

@@ -7,7 +7,7 @@ import { isTrue } from './parameters.ts'
 
 /** Returns a task's UPID, such as `UPID:pve3:000000A5:0004C75B:6B0094B1:qmstart:103:root@pam:`. */
 export function formatUpid(call: ApiCall, task: Task): string {
-  const start = call.wallClock.toUnixSeconds(task.startMs)
+  const start = call.wallClock.toUnixSeconds(toDateMs(task, task.startMs))
   const parts = [taskPid(task), taskProcessStartTime(call, task), start].map((part) =>
     part.toString(16).toUpperCase().padStart(8, '0'),
   )
@@ -84,12 +84,12 @@ function buildTaskRow(call: ApiCall, task: Task, untilMs = Number.POSITIVE_INFIN
     id: task.id,
     user,
     ...(tokenid === undefined ? {} : { tokenid }),
-    starttime: wallClock.toUnixSeconds(task.startMs),
+    starttime: wallClock.toUnixSeconds(toDateMs(task, task.startMs)),
     pid: taskPid(task),
     pstart: taskProcessStartTime(call, task),
   }
   if (task.endMs === undefined || task.endMs > untilMs) return row
-  return { ...row, endtime: wallClock.toUnixSeconds(task.endMs), status: task.status }
+  return { ...row, endtime: wallClock.toUnixSeconds(toDateMs(task, task.endMs)), status: task.status }
 }
 
 const listAllTasks = (call: ApiCall) => [...call.cluster.earlierTasks, ...runBackupJobs(call), ...call.cluster.tasks]
@@ -112,8 +112,8 @@ export const listNodeTasks: RouteHandler = (call) => {
     const running = task.endMs === undefined
     if (task.node !== node.name || task.isLostFromIndex || !isTaskVisible(call, task)) return false
     if ((source === 'archive' && running) || (source === 'active' && !running)) return false
-    if (since !== undefined && wallClock.toUnixSeconds(task.startMs) < Number(since)) return false
-    if (until !== undefined && wallClock.toUnixSeconds(task.startMs) > Number(until)) return false
+    if (since !== undefined && wallClock.toUnixSeconds(toDateMs(task, task.startMs)) < Number(since)) return false
+    if (until !== undefined && wallClock.toUnixSeconds(toDateMs(task, task.startMs)) > Number(until)) return false
     if (typefilter !== undefined && task.type !== typefilter) return false
     if (vmid !== undefined && task.id !== vmid) return false
     if (userfilter !== undefined && !task.user.includes(userfilter)) return false
@@ -124,6 +124,10 @@ export const listNodeTasks: RouteHandler = (call) => {
   const newestFirst = rows.toSorted((a, b) => endOf(a) - endOf(b)).reverse()
   const page = newestFirst.slice(start, start + limit).map((task) => buildNodeTaskRow(call, task))
   return new ResultWithExtraFields(page, { total: rows.length })
+}
+
+function toDateMs({ clockErrorMs = 0 }: Task, atMs: number): number {
+  return atMs + clockErrorMs
 }
 
 function taskStatusCategory({ status }: Task): string {

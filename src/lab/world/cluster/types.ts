@@ -392,6 +392,8 @@ export type Task = {
   readonly lines: string[]
   /** Whether a crash has removed the task from its node's own list. `/cluster/tasks` still shows it. */
   isLostFromIndex?: boolean
+  /** How far its node's clock was ahead while the task ran. */
+  clockErrorMs?: number
 }
 
 /** A start that did harm. `user` is the user or token that requested it, and guests are given by name. */

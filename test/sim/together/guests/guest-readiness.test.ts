@@ -130,6 +130,50 @@ describe('the startall of this boot', () => {
     night.pushTasksOutOfList()
     expect(await night.comesBack('minecraft', 1.5)).toBe(true)
   })
+
+  /** Crashes a node on which no guest has "Start at boot". Its clock is wrong until `startall` has ended. */
+  async function bootWithWrongDate(errorMs, before = undefined) {
+    const night = await open(LONE, { prepare: ({ cluster }) => cluster.guests.map((each) => (each.onboot = false)) })
+    await before?.(night)
+    night.site.kill(3 * MINUTE)
+    night.crash()
+    await night.wait(2.5)
+    const task = night.site.cluster.tasks.findLast(({ type }) => type === 'startall')
+    task.clockErrorMs = errorMs
+    return night
+  }
+
+  test.each([-400 * 24, 2])('a lost guest is started if the date of startall is wrong by %i hours', async (hours) => {
+    const night = await bootWithWrongDate(hours * 60 * MINUTE)
+    expect(await night.comesBack('minecraft', 3)).toBe(true)
+  })
+
+  deepTest('a lost guest is started if startall is dated within the last boot, after all of its tasks', async () => {
+    const night = await bootWithWrongDate(-2.5 * 60 * MINUTE, async ({ crash, wait }) => {
+      crash()
+      await wait(3 * 60)
+    })
+    expect(await night.comesBack('minecraft', 3)).toBe(true)
+  })
+
+  test('a startall with a wrong date does not count again in a later boot with pve-guests masked', async () => {
+    const night = await bootWithWrongDate(-400 * 24 * 60 * MINUTE)
+    expect(await night.comesBack('minecraft', 3)).toBe(true)
+    await night.wait(2)
+    night.act('startall-mask', { host: 'pve1' })
+    night.crash()
+    expect(await night.comesBack('minecraft', 8)).toBe(false)
+  })
+
+  test('the startall of a boot that no watchdog saw does not count in a later boot with pve-guests masked', async () => {
+    const night = await open(LONE)
+    night.site.kill(8 * MINUTE)
+    night.crash()
+    await night.wait(4)
+    night.act('startall-mask', { host: 'pve1' })
+    night.crash()
+    expect(await night.comesBack('minecraft', 10)).toBe(false)
+  })
 })
 
 describe('bind mounts', () => {
