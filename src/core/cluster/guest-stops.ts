@@ -2,11 +2,11 @@ import { GUEST_STOPPED_ALERTS } from '../alert-catalog/guest-conditions.ts'
 import { activeUpdateRun, currentHost } from '../queries/active-update.ts'
 import { isReportedDown } from '../queries/guest-reports.ts'
 import { isGuestPending } from '../queries/plan-progress.ts'
-import { activePowerOutage } from '../queries/supply.ts'
+import { activePowerOutage, mayHaveHadMains } from '../queries/supply.ts'
 import type { LastReboots, RebootCause } from '../reboots/types.ts'
 import { LOSS_CAUSES, type LossCause, type LostGuests } from '../state/features/guest-repairs.ts'
 import type { State } from '../state/types.ts'
-import { elapsedMs, type Instant, MINUTE_S } from '../time.ts'
+import { addMs, elapsedMs, type Instant, MINUTE_S } from '../time.ts'
 import { isManagedByHa, shouldRun } from './guest-state.ts'
 import {
   findFailedStart,
@@ -19,6 +19,7 @@ import {
 } from './guest-tasks.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
 import { getNodeTimes, STATUS_EXPIRY_S } from './node-times.ts'
+import { findStopRequest } from './stop-requests.ts'
 import { describeFullStorage, findMissingStorage } from './storage-problems.ts'
 import { getTaskBootS, isRunning, isTaskSuccessful } from './tasks.ts'
 import type { Task } from './types.ts'
@@ -38,7 +39,10 @@ export type GuestStop = {
   /** The task of the last start that has failed since, and Proxmox's error. */
   readonly failure?: { readonly upid: string; readonly error: string }
   readonly hadStorageFault?: true
-  /** Set if a person has paused the guest or cancelled its start. A later shutdown on battery does not outrank that. */
+  /**
+   * Set if a person has paused the guest, cancelled its start, or begun its shutdown ahead of the power failure plan. A later
+   * shutdown on battery does not outrank that.
+   */
   readonly isKeptOff?: true
   /** Set if a task has stopped the guest, but may not have been meant to leave it off. */
   readonly isDoubtful?: true
@@ -213,6 +217,11 @@ function findCause(guest: GuestModel, history: GuestHistory, evidence: StopEvide
   const lasting = (cause: GuestStop['cause']): GuestStop => (stop?.cause === cause ? stop : { cause, atS: nowS })
   if (guest.frozen === 'io-error') return lasting('io-error')
   if (isManagedByHa(guest)) return lasting(findHaCause(guest, stop, evidence))
+  if (activePowerOutage(evidence.state)?.guests[`${evidence.model.cluster}/${guest.id}`]?.isUnwanted) {
+    // The latest task can be the plan's own, which came second.
+    const { user, startS = nowS } = findStopRequest(guest, evidence.model) ?? task ?? {}
+    return stop?.isKeptOff ? stop : { cause: 'person', atS: startS, user, isKeptOff: true }
+  }
   const hasMissedStart = evidence.missedGuestIds.has(guest.id)
   const keptOff = hasMissedStart ? undefined : findKeptOff(history)
   if (keptOff !== undefined) return keptOff
@@ -252,7 +261,7 @@ function findHaCause({ id, ha }: GuestModel, stop: GuestStop | undefined, eviden
 /** Returns the feature that has stopped the guest, and has yet to start it again. */
 function findStoppingFeature({ id }: GuestModel, { state, model }: StopEvidence) {
   const progress = activePowerOutage(state)?.guests[`${model.cluster}/${id}`]
-  if (progress?.stopAskedAt !== undefined && !progress.isUnwanted && isGuestPending(progress)) return 'power-failure'
+  if (progress?.stopAskedAt !== undefined && isGuestPending(progress)) return 'power-failure'
   const run = activeUpdateRun(state)
   const host = run && currentHost(run)
   const move = host?.cluster === model.cluster ? host.guests.find(({ guest }) => guest === id) : undefined
@@ -342,7 +351,8 @@ function explainNodeStop({ node }: GuestModel, atS: number, evidence: StopEviden
   const isDuringOutage =
     outage !== undefined &&
     atS >= toNodeTimeS(model, node, outage.startedAt) &&
-    atS <= toNodeTimeS(model, node, outage.mainsBackAt ?? model.at)
+    atS <= toNodeTimeS(model, node, outage.mainsBackAt ?? model.at) &&
+    !mayHaveHadMains(outage, addMs(model.at, (atS - getNodeTimes(model, node).nowS) * 1000))
   const reboot = findLastReboot(node, evidence)
   const isInJournal = reboot?.verdict.wasOnBattery === true && Math.abs(reboot.lastLifeS - atS) < NODE_SHUTDOWN_S
   const wasOnBattery = isDuringOutage || isInJournal || wasShutDownByPlan(node, atS, evidence)

@@ -26,6 +26,8 @@ import type {
 export type ClusterModel = {
   readonly cluster: string
   readonly ownName?: string
+  /** The token or user as which the watchdog acts. */
+  readonly authId?: string
   /** The time when the model was built. */
   readonly at: Instant
   /** The poll interval, which determines when data counts as stale. */

@@ -61,6 +61,7 @@ export function buildClusterModel(
   return {
     cluster: views.cluster,
     ownName: views.ownName,
+    authId: views.authId,
     at: now,
     pollMs,
     viewComparison,

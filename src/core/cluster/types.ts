@@ -94,6 +94,8 @@ export type ClusterViews = {
   readonly cluster: string
   /** The name of the cluster in Proxmox, once a node has reported it. */
   readonly ownName?: string
+  /** The token or user as which the watchdog acts, such as `watchdog@pve!main`. */
+  readonly authId?: string
   readonly views: Readonly<Record<string, NodeView>>
   readonly relayed?: Readonly<Record<string, RelayedReadings>>
   /** The API endpoints that have not responded successfully yet, with their errors. */

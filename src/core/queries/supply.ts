@@ -43,6 +43,12 @@ const findActiveOutage = memoizeByCollection((outages: State['powerOutages']) =>
   Object.values(outages).find(({ phase }) => phase !== 'over'),
 )
 
+/** Reports whether the UPS had been silent for over `minSilenceMs` at `at`, so that mains may have returned unseen. */
+export function mayHaveHadMains({ silence }: PowerOutage, at: Instant, minSilenceMs = 0): boolean {
+  if (silence === undefined || elapsedMs(silence.since, at) <= minSilenceMs) return false
+  return silence.until === undefined || elapsedMs(at, silence.until) > 0
+}
+
 /** Reports whether the UPS has returned a usable status within its `deadMs`. */
 export function hasFreshStatus(state: State, unit: UpsUnitPolicy, now: Instant): boolean {
   const lastReading = state.liveUps[unit.name]?.heard

@@ -99,8 +99,8 @@ const PLAN_GUEST = {
   missingStorage: 'storage',
   unreadiness: { ...HOLD, ...keep('patienceMs') },
   ...keys('rivals'),
-  ...keep('isKeptOff', 'isDoubtful', 'hasStopTask'),
-  stoppedByTaskAt: 'keep',
+  ...keep('isKeptOff', 'isDoubtful'),
+  stopRequest: keep('at', 'endedAt', 'origin', 'isToHa'),
   shutdownTask: keep('startS', 'endS'),
 } as const
 
@@ -366,6 +366,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
   powerOutages: {
     ...keep('startedAt', 'phase', 'dryRun', 'loggedOutAt', 'mainsBackAt', 'returningAt', 'endedAt', 'relapses'),
     ...keep('notBackReported', 'unsavedReported', 'blindReported', 'hasFlapped', 'relapsedAt', 'hasBootedWithMains'),
+    silence: keep('since', 'until'),
     ...keep('lastMainsBackAt'),
     ...codes('id'),
     urgent: { ...NOTE, ...keep('code') },

@@ -5,7 +5,7 @@ import { hasRepliedSince } from '../power/presence/presence.ts'
 import { isHeldByPlan, isLeftToRecovery, isShutdownOver } from '../queries/plan-progress.ts'
 import { estimateMaxBatteryRuntimeMs, getMainsConfirmation, isHostOnBattery } from '../queries/supply.ts'
 import { cancelStart } from '../start/start.ts'
-import type { GuestProgress, HostProgress, OutageBatteryUsage } from '../state/features/ups.ts'
+import type { GuestProgress, HostProgress, OutageBatteryUsage, StoredUpsState } from '../state/features/ups.ts'
 import { DAY_MS, elapsedMs, type Instant } from '../time.ts'
 import { dischargingUpses, isUnderForcedShutdown } from './battery/runtime.ts'
 import { startGuests, startGuestsOnBootedNodes } from './guests/start.ts'
@@ -103,13 +103,33 @@ function hasComeBackUnaided(edit: OutageEditor, mainsBackAt: Instant): boolean {
   return hosts.some(({ host }) => findUnaidedBoot(edit, host) !== undefined) && hosts.filter(isHeldByPlan).every(isBack)
 }
 
+/** Records when the UPSes on battery fall silent, and when one responds again. */
+export function trackUpsSilence(edit: OutageEditor): void {
+  const { state, outage, now } = edit
+  const rows = Object.values(state.upsUnits).filter(({ supply }) => supply === 'battery')
+  const { silence } = outage
+  if (silence !== undefined && silence.until === undefined) {
+    const hasReplied = rows.some(({ lastReplyAt }) => elapsedMs(silence.since, lastReplyAt) > 0)
+    if (rows.length === 0 || hasReplied) edit.set({ silence: { ...silence, until: now } })
+    return
+  }
+  const [newest] = rows.toSorted((a, b) => elapsedMs(a.lastReplyAt, b.lastReplyAt))
+  if (newest === undefined || !areAllSilent(edit, rows)) return
+  // After a low battery, NUT stops upsd and shuts the hosts down.
+  if (!rows.some(({ low, fsd }) => low || fsd === 'ordered')) edit.set({ silence: { since: newest.lastReplyAt } })
+}
+
+function areAllSilent({ state }: OutageEditor, rows: readonly StoredUpsState[]): boolean {
+  return rows.every(({ unit }) => state.liveUps[unit]?.reportedProblems.includes('silent'))
+}
+
 /** If upsd went down with its host, the watchdog cannot see mains return, but the owner can. */
 function reportBlindWait(edit: OutageEditor): void {
   const { state, policy, outage, now } = edit
   const hosts = edit.hosts().filter(isHeldByPlan)
   if (outage.blindReported || hosts.length === 0 || !hosts.every(isShutdownOver)) return
   const rows = Object.values(state.upsUnits).filter(({ supply }) => supply === 'battery')
-  if (rows.length === 0 || !rows.every(({ unit }) => state.liveUps[unit]?.reportedProblems.includes('silent'))) return
+  if (rows.length === 0 || !areAllSilent(edit, rows)) return
   // NUT's primary stops upsd as a part of its ending, which the message about the low battery has covered.
   if (rows.every(({ low, fsd }) => low && fsd !== 'none')) return
   edit.set({ blindReported: true })

@@ -97,12 +97,21 @@ it('a node that is off keeps HA busy only while HA has a service to recover from
 })
 
 it.each([
-  [{}, 'aptupdate', true],
-  [{ endS: NOW_S - 45, status: 'VM quit/powerdown failed' }, 'aptupdate', undefined],
-  [{}, 'vzdump', undefined],
-  [{ by: 'anna@pve' }, 'vzdump', true],
-])('a shutdown with %j during %s shows that a person is stopping the guest: %s', (fields, type, expected) => {
+  [{}, 'aptupdate', 'root-or-token'],
+  [{ endS: NOW_S - 1, status: 'OK' }, 'vzdump', undefined],
+  [{}, 'vzdump', 'root-or-token'],
+  [{ by: 'anna@pve' }, 'vzdump', 'login'],
+  [{ by: 'nut@pve!script' }, 'aptupdate', 'root-or-token'],
+  [{ by: 'watchdog@pve!main' }, 'aptupdate', 'unknown'],
+])('a shutdown with %j during %s has the origin %s', (fields, type, expected) => {
   const tasks = [task(type, 'pve1'), task('qmshutdown', 'pve1', '100', fields)]
-  const model = buildClusterModel(buildClusterViews({ guests: [guest(100, 'pve1')], tasks }), NOW)
-  expect(toPowerPlanCluster(model, (node) => node).guests[0].hasStopTask).toBe(expected)
+  const views = { ...buildClusterViews({ guests: [guest(100, 'pve1')], tasks }), authId: 'watchdog@pve!main' }
+  const { guests } = toPowerPlanCluster(buildClusterModel(views, NOW), (node) => node)
+  expect(guests[0].stopRequest?.origin).toBe(expected)
+})
+
+it('a shutdown by root during a backup is no request of a person while the guest is locked', () => {
+  const tasks = [task('vzdump', 'pve1'), task('qmshutdown', 'pve1', '100')]
+  const model = buildClusterModel(buildClusterViews({ guests: [guest(100, 'pve1', { lock: 'backup' })], tasks }), NOW)
+  expect(toPowerPlanCluster(model, (node) => node).guests[0].stopRequest).toBeUndefined()
 })

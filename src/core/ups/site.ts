@@ -1,11 +1,12 @@
 import { oldestMajorVersion } from '../audit/access/features.ts'
 import { findMissingPrivileges, type Permissions } from '../audit/access/privileges.ts'
 import { explainIdleReplication, isManagedByHa } from '../cluster/guest-state.ts'
-import { findPowerTask, findShutdownTask, listBackupsAt } from '../cluster/guest-tasks.ts'
+import { findShutdownTask } from '../cluster/guest-tasks.ts'
 import { detectHaTransition, MOVING_SERVICE_STATES } from '../cluster/ha-transition.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
-import { getNodeTimes, isStatusFromLastBoot, STATUS_LAG_S } from '../cluster/node-times.ts'
+import { getNodeTimes, isStatusFromLastBoot } from '../cluster/node-times.ts'
 import type { ReadinessFacts } from '../cluster/readiness-facts.ts'
+import { findStopRequest } from '../cluster/stop-requests.ts'
 import { findMissingStorage } from '../cluster/storage-problems.ts'
 import type { CephStatus } from '../cluster/types.ts'
 import { withConfigs } from '../guests/start/lost-guests.ts'
@@ -17,7 +18,7 @@ import type {
   PowerPlanHaState,
   PowerPlanNode,
 } from '../state/features/ups-observation.ts'
-import { addMs, type Instant } from '../time.ts'
+import { addMs } from '../time.ts'
 
 /**
  * Extracts the data for the power failure plan from a cluster model. `findHostName` maps a node to its configured host
@@ -116,9 +117,8 @@ function toPowerPlanGuest(
     unreadiness: running ? undefined : listUnreadiness({ ...guest, running }, model, readiness),
     rivals:
       !running && readiness ? listRivals(guest, model.guests, readiness.runs).map(({ other }) => other.id) : undefined,
-    hasStopTask: guest.running && hasStopTask(guest, model) ? true : undefined,
     isKeptOff: running === false ? readiness?.runs[id]?.stop?.isKeptOff : undefined,
-    stoppedByTaskAt: running === false ? findStopTaskTime(guest, model) : undefined,
+    stopRequest: toStopRequest(guest, model),
     shutdownTask: findShutdownTask(model.tasks, guest.vmid),
     ...(upS === undefined ? {} : { upMs: upS * 1_000 }),
     ...(downS === undefined ? {} : { downMs: downS * 1_000 }),
@@ -129,19 +129,12 @@ function toPowerPlanGuest(
   }
 }
 
-function findStopTaskTime({ vmid, node }: GuestModel, model: ClusterModel): Instant | undefined {
-  const task = findPowerTask(model.tasks, vmid)
-  const { nowS, bootedS = nowS } = getNodeTimes(model, node)
-  return task?.kind === 'stop' && task.startS > bootedS ? addMs(model.at, (task.startS - nowS) * 1000) : undefined
-}
-
-/** A guest is still listed as running for a moment after its stop task has ended. */
-function hasStopTask(guest: GuestModel, model: ClusterModel): boolean {
-  const task = findPowerTask(model.tasks, guest.vmid)
-  if (task?.kind !== 'stop' || guest.lock !== undefined) return false
-  if (task.user === 'root@pam' && listBackupsAt(guest, task.startS, model.tasks).length > 0) return false
-  const { nowS, bootedS = nowS } = getNodeTimes(model, guest.node)
-  return task.startS > bootedS && Math.abs(nowS - (task.endS ?? nowS)) < STATUS_LAG_S
+function toStopRequest(guest: GuestModel, model: ClusterModel): PowerPlanGuest['stopRequest'] {
+  const request = findStopRequest(guest, model)
+  if (request === undefined) return undefined
+  const { startS, endS, origin, isToHa } = request
+  const toInstant = (atS: number) => addMs(model.at, (atS - getNodeTimes(model, guest.node).nowS) * 1000)
+  return { at: toInstant(startS), endedAt: endS === undefined ? undefined : toInstant(endS), origin, isToHa }
 }
 
 function listCephProblems({ checks, muted = [] }: CephStatus): readonly string[] {

@@ -21,7 +21,7 @@ import { withOrderedStages } from './order.ts'
 import { OutageEditor } from './outage-editor.ts'
 import { listUnrestoredResources, reportUnsavedPlan } from './report.ts'
 import { resumeOutageAfterRestart } from './restart.ts'
-import { stepRestore, trackMainsState } from './restore.ts'
+import { stepRestore, trackMainsState, trackUpsSilence } from './restore.ts'
 import { runStages } from './stages.ts'
 import { upcomingStages } from './timing/due.ts'
 
@@ -41,6 +41,7 @@ export function stepPowerFailurePlan(draft: Draft, input: Input): void {
   if (input.kind === 'action-result') handleActionResult(edit, input.action, input.result)
   leaveDryRun(edit)
   recordBatteryUsage(edit)
+  trackUpsSilence(edit)
   trackHostPresence(edit)
   if (input.kind === 'power-site') releaseGuests(edit)
   trackMainsState(edit)

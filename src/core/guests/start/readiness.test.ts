@@ -62,17 +62,17 @@ test('a guest that startall has just started is not started again while it is st
 })
 
 test.each([
-  ['stopped', 20],
-  ['running', 2],
-])('if the guest with "Start at boot" is %s, an unseen startall is awaited for %i minutes', (status, minutes) => {
+  ['stopped', undefined],
+  ['running', 120_000],
+])('if the guest with "Start at boot" is %s, an unseen startall has a patience of %s ms', (status, patienceMs) => {
   const guests = [guest(100, 'pve1', { status: 'stopped' }), guest(101, 'pve1', { status })]
   const configs = { 'qemu/100': buildGuestConfig({ onboot: false }), 'qemu/101': buildGuestConfig({ onboot: true }) }
   const model = buildClusterModel(buildClusterViews({ guests, configs }), NOW)
   const [reason] = listUnreadiness(model.guests[0], model, { runs: {}, nodeRuns: {} })
-  expect(reason).toMatchObject({ code: 'no-startall', patienceMs: minutes * 60_000 })
+  expect(reason).toMatchObject({ code: 'no-startall', patienceMs })
   const nodeRuns = { pve1: { boots: [{ state: 'running', atS: NOW_S }] } }
   const [whileRunning] = listUnreadiness(model.guests[0], model, { runs: {}, nodeRuns })
-  expect(whileRunning.patienceMs).toBe(status === 'running' ? reason.patienceMs : undefined)
+  expect(whileRunning.patienceMs).toBe(patienceMs)
 })
 
 test.each([
@@ -104,7 +104,7 @@ test.each([
   expect(reason).toMatchObject({ code: 'node-not-ready', patienceMs })
 })
 
-test('a repair still waits for an unseen startall after the patience of the plan has run out', () => {
+test('a repair still waits for an unseen startall after an hour', () => {
   const model = withCopy({ status: 'stopped' }, { status: 'stopped' })
   const runs = { 'qemu/100': { stop: { cause: 'node-failure', atS: NOW_S - 3_600 } } }
   expect(findUnreadiness(model.guests[0], model, { runs, nodeRuns: {} })?.code).toBe('no-startall')

@@ -25,7 +25,7 @@ const FREED_RATIO = 0.95
 /** On battery, a guest can outlast a NAS that has no UPS by this long. */
 const MAX_BATTERY_S = 2 * HOUR_S
 
-/** A boot gate looks the same as a `startall` that was missed, and a slow `startall` the same as one that hangs. */
+/** A slow `startall` looks the same as one that hangs. */
 const STARTALL_PATIENCE_MS = 20 * MINUTE_MS
 /** Proxmox would not wait at all before it starts a container with "Start at boot". */
 const SUSPECTED_MOUNT_PATIENCE_MS = 10 * MINUTE_MS
@@ -97,7 +97,7 @@ export function checkStartall(
       return { code: 'startall-stopped', sentence: `Somebody stopped ${node} from starting its guests.`, lasting: true }
     case undefined: {
       const sentence = `${node} has not been seen to start its guests since it booted. A boot gate may still be waiting, or pve-guests.service may be masked.`
-      return { code: 'no-startall', sentence, patienceMs: patienceMs ?? STARTALL_PATIENCE_MS }
+      return { code: 'no-startall', sentence, patienceMs }
     }
   }
 }

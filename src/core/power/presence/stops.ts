@@ -1,6 +1,6 @@
 import { hasUserlandProbe } from '../../cluster/expected-services.ts'
 import { hostsShutDownByPlan, isLeftToRecovery } from '../../queries/plan-progress.ts'
-import { activePowerOutage, findUpsHostPolicy } from '../../queries/supply.ts'
+import { activePowerOutage, findUpsHostPolicy, mayHaveHadMains } from '../../queries/supply.ts'
 import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { CleanStop, HostStop } from '../../state/features/evidence.ts'
 import { getClusterFeeds, getHostRecord, getRoundState } from '../../state/initial.ts'
@@ -178,7 +178,8 @@ function attributeStop(state: State, host: HostPolicy, stop: CleanStop): HostSto
   const { name } = host
   if (hasRequest(state, name, 'maintenance')) return 'owner'
   if (isOrderedByPlan(state, name, stop)) return 'plan'
-  if (isDuringPowerFailure(state, host, stop) && !mayHaveBegunOnMains(state, host, stop)) return 'plan'
+  const mayBeOnMains = mayHaveBegunOnMains(state, host, stop) || isLongAfterLastUpsReply(state, host, stop)
+  if (isDuringPowerFailure(state, host, stop) && !mayBeOnMains) return 'plan'
   // An update only ever reboots a host.
   const mayBeReboot = stop.kind === 'rebooting' || stop.isGuess === true
   return mayBeReboot && hasRequest(state, name, 'update') ? 'update' : 'owner'
@@ -204,6 +205,13 @@ function mayHaveBegunOnMains(state: State, host: HostPolicy, stop: CleanStop): b
   const batteries = rows.filter(({ supply }) => supply === 'battery')
   if (batteries.length === 0 || rows.some(({ low, fsd }) => low || fsd === 'ordered')) return false
   return batteries.every(({ since }) => elapsedMs(begunAt, since) >= 0)
+}
+
+/** Reports whether a stop is known to have begun too late to be upsmon's reaction to a silent UPS. */
+function isLongAfterLastUpsReply(state: State, host: HostPolicy, stop: CleanStop): boolean {
+  const outage = activePowerOutage(state)
+  if (outage === undefined || (stop.isFromJournal ?? stop.isGuess) !== true) return false
+  return mayHaveHadMains(outage, findEarliestStart(state, host, stop), STOP_DETECTION_MS)
 }
 
 /**

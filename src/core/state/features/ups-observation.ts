@@ -139,12 +139,16 @@ export type PowerPlanGuest = {
   readonly unreadiness?: readonly Unreadiness[]
   /** For such a guest, the guests that must not run beside it. */
   readonly rivals?: readonly string[]
-  /** Set for a stopped guest that a person had paused, or whose start a person has cancelled. */
+  /** Set for a stopped guest that a person had paused or was shutting down, or whose start a person has cancelled. */
   readonly isKeptOff?: true
-  /** Set for a running guest that a task is stopping, unless that is part of a `stopall` or a backup. */
-  readonly hasStopTask?: true
-  /** When a task stopped the guest, if that was since its node booted and was not part of a `stopall`. */
-  readonly stoppedByTaskAt?: Instant
+  /** The request to stop the guest that stands since its node booted, other than by a `stopall` or a backup. */
+  readonly stopRequest?: {
+    readonly at: Instant
+    readonly endedAt?: Instant
+    /** `unknown` may be the watchdog itself. */
+    readonly origin: 'login' | 'root-or-token' | 'unknown'
+    readonly isToHa?: true
+  }
   /** The latest successful task that shut the guest down, on its node's clock. */
   readonly shutdownTask?: { readonly startS: number; readonly endS: number }
   readonly upMs?: number

@@ -127,6 +127,8 @@ export type PowerOutage = {
   readonly notBackReported?: boolean
   readonly unsavedReported?: boolean
   readonly blindReported?: boolean
+  /** The latest period in which no UPS on battery responded. It begins with the last reply. */
+  readonly silence?: { readonly since: Instant; readonly until?: Instant }
 }
 
 /** What a UPS reported after `afterMs` on battery. */

@@ -1,5 +1,5 @@
 import { formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
-import { findPresence, getBootTime } from '../../power/presence/presence.ts'
+import { getBootTime } from '../../power/presence/presence.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
 import type { PowerPlanCluster, PowerPlanGuest } from '../../state/features/ups-observation.ts'
 import { memoizeByCollection } from '../../state/memoize.ts'
@@ -29,14 +29,6 @@ export function withLastKnownRunningGuests(clusterStatus: PowerPlanCluster, { po
 export function hasBootedSinceStop(state: State, { host = '', stoppedAt }: GuestProgress): boolean {
   const boot = getBootTime(state, host)
   return boot !== undefined && stoppedAt !== undefined && elapsedMs(stoppedAt, boot.at) > 0
-}
-
-/**
- * Reports whether a stop task that the plan did not ask for counts as a person's. On a low battery, and while the guest's
- * node shuts down, it may be that of upsmon's script.
- */
-export function isStopPersonal({ state, outage }: OutageEditor, { ha, host = '' }: GuestProgress): boolean {
-  return !ha && outage.urgent === undefined && findPresence(state, host)?.stop === undefined
 }
 
 export type RunningGuest = { readonly cluster: string; readonly guest: PowerPlanGuest }

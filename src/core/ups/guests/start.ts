@@ -18,7 +18,8 @@ import { memoizeByIdentity } from '../../state/memoize.ts'
 import { addMs, elapsedMs, type Instant } from '../../time.ts'
 import { findUnaidedBoot } from '../hosts/presence.ts'
 import type { OutageEditor } from '../outage-editor.ts'
-import { guestKey, isStopPersonal, recordGuestBlocked } from './progress.ts'
+import { hasOvertakenPerson, isStoppedByPersonSince } from './personal-stops.ts'
+import { guestKey, recordGuestBlocked } from './progress.ts'
 
 const START_ACTION_TIMEOUT_MS = 2 * 60_000
 /** How long to wait for Proxmox (at boot) or HA (once re-armed) to start a guest before the watchdog starts it. */
@@ -91,7 +92,7 @@ function toStartRequest(
     waitingSince: findEarlyStartTime(editor, progress) ?? upSince,
     // Until the first start, the attempts are those of the shutdown.
     attempt: step === 'starting' ? attempt : INITIAL_ATTEMPT,
-    isHeld: isLeftToProxmox(editor, progress, upSince) || isInFlight(editor.draft, attempt),
+    isHeld: progress.isUnwanted || isLeftToProxmox(editor, progress, upSince) || isInFlight(editor.draft, attempt),
     hasLostTurn: progress.heldUp === 'start' && step === 'starting' && !isFirstTry,
   }
 }
@@ -148,17 +149,23 @@ export function releaseGuests(editor: OutageEditor): void {
       const { [key]: _released, ...guests } = editor.outage.guests
       editor.set({ guests })
     } else if (isBackEarly(editor, guest)) recordRunning(editor, guest)
+    else if (!guest.isUnwanted && hasOvertakenPerson(editor, guest, findTrustedStatus(editor, guest)))
+      editor.setGuest(key, { ...guest, isUnwanted: true })
   }
 }
 
 function wasStoppedByPerson(editor: OutageEditor, guest: GuestProgress): boolean {
-  const { stoppedByTaskAt: stoppedAt, isKeptOff, running } = findTrustedStatus(editor, guest) ?? {}
-  if (guest.isUnwanted && running === false) return true
+  const status = findTrustedStatus(editor, guest)
+  const { isKeptOff, running } = status ?? {}
+  if (running !== false) return false
+  // The record of any other guest first has to say that it is kept off, or it would be repaired.
+  if (guest.isUnwanted && guest.ha) return true
   if (isKeptOff && !guest.ha && !isInFlight(editor.draft, guest.attempt)) return true
-  if (stoppedAt === undefined || !isStopPersonal(editor, guest)) return false
   const { step, stopAskedAt, startedAt = editor.outage.startedAt } = guest
+  // HA keeps the request of upsmon's script, and once mains is back the plan no longer knows that the battery was low.
+  if (status?.stopRequest?.isToHa && step !== 'running' && editor.outage.mainsBackAt !== undefined) return false
   const isUntouched = step === 'running' || ((step === 'to-stop' || step === 'left') && stopAskedAt === undefined)
-  return isUntouched && elapsedMs(startedAt, stoppedAt) > -STATUS_DELAY_MS
+  return isUntouched && isStoppedByPersonSince(editor, guest, status, addMs(startedAt, -STATUS_DELAY_MS))
 }
 
 function isBackEarly(editor: OutageEditor, guest: GuestProgress): boolean {

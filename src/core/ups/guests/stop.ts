@@ -18,14 +18,8 @@ import {
 } from '../timing/measured-durations.ts'
 import { listAlertGuests } from './alert-guests.ts'
 import { recordHeadroom } from './headroom.ts'
-import {
-  describeGuestLock,
-  guestKey,
-  hasBootedSinceStop,
-  isStopPersonal,
-  recordGuestBlocked,
-  runningGuestsOfHost,
-} from './progress.ts'
+import { isStoppedByPersonSince } from './personal-stops.ts'
+import { describeGuestLock, guestKey, hasBootedSinceStop, recordGuestBlocked, runningGuestsOfHost } from './progress.ts'
 import { type HostedGuest, listStorageUsers, listStrandedGuests, listUsersToStopBefore } from './users.ts'
 
 /** The time allowed for a forced stop, after the guest's own shutdown timeout. */
@@ -219,9 +213,12 @@ function stopSingleGuest(editor: OutageEditor, guest: GuestProgress): void {
     editor.draft.scheduleWakeIn(remainingMs)
   }
   if (stopAskedAt === undefined) recordHeadroom(editor)
-  // A second request would only wait for the lock of the person's task.
-  if (guestStatus?.hasStopTask && attempt.attempts === 0 && isStopPersonal(editor, guest))
-    return editor.setGuest(guestKey(guest), { ...guest, isUnwanted: true, stopAskedAt: stopAskedAt ?? editor.now })
+  if (attempt.attempts === 0 && isStoppedByPersonSince(editor, guest, guestStatus, editor.now)) {
+    const unwanted = { ...guest, isUnwanted: true, stopAskedAt: stopAskedAt ?? editor.now } as const
+    // A second request would only wait for the lock of the person's task. But a disarmed HA carries no request out.
+    if (!guestStatus?.stopRequest?.isToHa) return editor.setGuest(guestKey(guest), unwanted)
+    if (!guest.isUnwanted) return stopSingleGuest(editor, unwanted)
+  }
   const lockReason = guestStatus === undefined ? undefined : describeGuestLock(guestStatus)
   if (lockReason !== undefined && attempt.actionId === undefined) {
     editor.setGuest(guestKey(guest), { ...guest, stopAskedAt: stopAskedAt ?? editor.now })

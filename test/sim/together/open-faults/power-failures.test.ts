@@ -33,17 +33,6 @@ describe('the return from a power failure', () => {
     },
   )
 
-  test('known failure: a guest stays off if its owner began its shutdown seconds before its stage', async () => {
-    const { findings } = await playStory({
-      site: { upses: 'one', timing: 'clock', guestStop: 'slow' },
-      episodes: [
-        [0, 'blackout', '', 10],
-        [5.02, 'guest shutdown', 'minecraft'],
-      ],
-    })
-    expect(findings, FIXED).toMatchObject([{ kind: 'started against its owner', subject: 'minecraft' }])
-  })
-
   deepTest(
     'known failure: the router comes back if mains returns while it stops, and the other nodes stay off',
     async () => {

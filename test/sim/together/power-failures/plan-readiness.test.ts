@@ -67,6 +67,16 @@ test('the plan leaves the guests off if the owner stops startall, and ends at on
   await expectLeftOff(night, 'Somebody stopped pve1', 2)
 })
 
+test('the plan leaves the guests off if the owner has masked pve-guests, and rings', async () => {
+  const night = await openWithUps()
+  night.act('startall-mask', { host: 'pve1' })
+  await failUntilStopped(night)
+  expect(await waitForEvent(night, 'power-outage-over', 45)).toBe(true)
+  expect(night.lines('/status/start')).toEqual([])
+  expect(night.lines('power-guest-not-back: minecraft')).toEqual([expect.stringContaining('may be masked')])
+  expect(night.messages()).toContain('CRITICAL Some guests did not come back')
+})
+
 test('on a node without an endpoint, the plan leaves a guest with a rival off, and starts another at once', async () => {
   const night = await openWithUps({ nodes: '3' }, (site, guest) => {
     removeLastEndpoint(site)
