@@ -1220,4 +1220,22 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [26.088, 'blackout', '', 40],
     ],
   },
+  'a shutdown does not count as one on battery if upsd has been silent since it reported the battery': {
+    broke: 'started against its owner',
+    site: { nodes: '2', watchdog: 'guest', upses: 'one', upsSetUp: 'later', on: { watchdog: 'pve2' } },
+    episodes: [
+      [0.1, 'blackout', '', 2],
+      [0.649, 'upsd silent', '', 45],
+      [6.111, 'shutdown', 'pve2'],
+    ],
+  },
+  'a node that is shut down long after upsd has fallen silent is not woken, even if only its peers saw it leave': {
+    broke: 'started against its owner',
+    site: { upses: 'one' },
+    episodes: [
+      [0.1, 'blackout', '', 1],
+      [0.649, 'upsd silent', '', 8],
+      [4.5, 'shutdown', 'pve3'],
+    ],
+  },
 }

@@ -302,13 +302,14 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       finding.sentence.includes('woken'),
   },
   {
-    title: 'a shutdown on mains power counts as one on battery if upsd has been silent since it reported the battery',
+    title: 'a shutdown on mains power counts as one on battery in the first two minutes after upsd has fallen silent',
     story: {
-      site: { nodes: '2', watchdog: 'guest', upses: 'one', upsSetUp: 'later', on: { watchdog: 'pve2' } },
+      site: { nodes: '1', upses: 'one', outlets: 'none', wakeOnLan: 'forgotten' },
       episodes: [
-        [0.1, 'blackout', '', 2],
-        [0.649, 'upsd silent', '', 45],
-        [6.111, 'shutdown', 'pve2'],
+        [0.1, 'blackout', '', 1],
+        [0.649, 'upsd silent', '', 8],
+        [1.5, 'shutdown', 'pve1'],
+        [8, 'button'],
       ],
     },
     matches: (finding) =>
