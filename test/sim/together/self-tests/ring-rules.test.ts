@@ -95,6 +95,20 @@ describe('a ring is due', () => {
     expect(await pass(2)).toContain('not rung: wiki')
   })
 
+  test.each([
+    ['from inside, and its application rings', true, false, false],
+    ['from inside, and its application only warns', false, false, undefined],
+    ['in Proxmox', false, true, false],
+  ])(
+    'if a guest without "Start at boot" is shut down %s, a ring is due: %s',
+    async (_, isDue, isThroughProxmox, restart) => {
+      const { site, chronicle, act, pass } = openBench({ application: { guest: 'minecraft', restart } })
+      chronicle.noteStop(site.cluster.guests[3], isThroughProxmox)
+      act('owner', { kind: 'guest-stop', guest: 'minecraft' })
+      expect((await pass(22)).includes('not rung: minecraft')).toBe(isDue)
+    },
+  )
+
   test('a ring is due three minutes after the end of a long mute', async () => {
     const { site, chronicle, act, pass } = openBench()
     chronicle.guests.noteMute(site.cluster.guests[2], 60 * MINUTE_MS)

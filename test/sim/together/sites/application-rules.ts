@@ -2,9 +2,10 @@ import { LAB_API_TOKEN } from '../../../../src/lab/servers/pve/options.ts'
 import { isMonitorBlocked } from '../../../../src/lab/world/cluster/guest-system.ts'
 import { isGuestServing } from '../../../../src/lab/world/cluster/serving.ts'
 import type { Guest } from '../../../../src/lab/world/index.ts'
-import type { Audience } from '../../problems/audience.ts'
+import type { Arrival, Audience } from '../../problems/audience.ts'
 import type { Site } from '../site.ts'
 import {
+  APPLICATION,
   APPLICATION_ALERTS,
   hasDeadApplication,
   hasRingingApplication,
@@ -25,6 +26,8 @@ export class ApplicationRules {
   readonly #audience: Audience
   /** The guests whose application has died or has been removed in this night. */
   readonly #failed = new Set<Guest>()
+  /** The guests that went down with a failed node, and whose application has not worked since, with that node. */
+  readonly #awaited = new Map<Guest, string>()
   #readCount = 0
 
   constructor(site: Site, spec: SiteSpec, chronicle: Chronicle, report: Report, audience: Audience) {
@@ -42,8 +45,10 @@ export class ApplicationRules {
       if (reboot?.hasKilled && reboot.task.user === LAB_API_TOKEN.id)
         this.#report('killed for an application', name, `${name} was killed when its reboot timed out`)
       if (applications.length === 0 || hasDeadApplication(guest) || this.#hasHungEarly(guest)) this.#failed.add(guest)
+      this.#followReturn(guest)
     }
     const { arrivals } = this.#audience
+    for (const arrival of arrivals.slice(this.#readCount)) this.#checkAllClear(arrival)
     for (const { labels, summary } of arrivals.slice(this.#readCount).flatMap(({ message }) => message.alerts)) {
       if (!APPLICATION_ALERTS.test(labels.alertname ?? '')) continue
       const judged = guests.filter((guest) => this.#isJudged(guest))
@@ -52,6 +57,23 @@ export class ApplicationRules {
         this.#report('application blamed', named[0].name, `"${summary}", although no application had failed by itself`)
     }
     this.#readCount = arrivals.length
+  }
+
+  #followReturn(guest: Guest): void {
+    const absence = this.#chronicle.absenceOf(guest)
+    const isLostWithNode = absence?.isWithNode && absence.by === 'fault' && hasRingingApplication(this.#spec, guest)
+    if (isLostWithNode && !this.#awaited.has(guest)) this.#awaited.set(guest, guest.node)
+    else if (absence === undefined && !hasDeadApplication(guest)) this.#awaited.delete(guest)
+  }
+
+  #checkAllClear({ message: { status, title }, text }: Arrival): void {
+    if (status !== 'resolved' || !/guests? (?:is|are) running/.test(text)) return
+    for (const [guest, node] of this.#awaited) {
+      const isDead = this.#chronicle.absenceOf(guest) === undefined && hasDeadApplication(guest)
+      const isNamed = new RegExp(`${APPLICATION.port}\\)? in ${guest.name}`).test(text)
+      if (isDead && word(node).test(title) && !isNamed)
+        this.#report('untrue', guest.name, `"${title}" passes over the dead application of ${guest.name}`)
+    }
   }
 
   /** The manual relies on the application of a VM that hangs before its agent has been asked. */

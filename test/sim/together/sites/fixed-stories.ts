@@ -1164,6 +1164,24 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [10.8, 'guest started', 'photos'],
     ],
   },
+  'a guest without "Start at boot" rings for its application if it crashes, and gets its all-clear': {
+    broke: 'not rung',
+    site: { nodes: '1', watchdog: 'guest', outlets: 'none', application: { guest: 'minecraft', restart: false } },
+    episodes: [[0, 'guest crashes', 'minecraft', 25]],
+  },
+  'a guest without "Start at boot" rings for its application after a `poweroff` from inside': {
+    broke: 'not rung',
+    site: { nodes: '1', application: { guest: 'minecraft', restart: true } },
+    episodes: [[0, 'guest poweroff', 'minecraft']],
+  },
+  'the all-clear of a node names an application that has not started': {
+    broke: 'untrue',
+    site: { nodes: '1', application: { guest: 'wiki', restart: false } },
+    episodes: [
+      [0, 'application breaks', 'wiki'],
+      [1, 'hang', 'pve1'],
+    ],
+  },
   'a VM that hangs before its agent could be asked in that boot is reported': {
     broke: 'not reported',
     site: { nodes: '1', watchdog: 'guest', guestStop: 'quickest', bootSeconds: '120', agent: 'webshop' },

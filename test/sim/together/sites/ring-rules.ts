@@ -166,7 +166,11 @@ export class RingRules {
     if (chronicle.stoppedGuests.get(guest)?.isThroughProxmox || guest.tags.some((tag) => SILENCING_TAGS.includes(tag)))
       return true
     if (node === undefined || this.#mayNodeBeDown(node) || chronicle.findRunningCopy(guest)) return true
-    if (chronicle.absenceOf(guest)?.by !== 'owner') return false
+    const absence = chronicle.absenceOf(guest)
+    if (absence?.by !== 'owner') return false
+    // A `poweroff` from inside looks like a crash, and takes down the application that the owner has let ring.
+    const isPoweredOff = chronicle.stoppedGuests.has(guest) && !absence.isWithNode && !absence.isStopUnseen
+    if (isPoweredOff && hasRingingApplication(this.#spec, guest) && node.host.state === 'up') return false
     // An owner who reboots a node expects its guests with "Start at boot" to come back.
     const hold = chronicle.findAutostartHold(guest)
     return !guest.onboot || hold === 'masked' || hold === 'stopped'
