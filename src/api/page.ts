@@ -140,12 +140,13 @@ export type OverviewSections = {
     readonly run?: UpdateRunRow
   } | null
   /**
-   * The pending package updates of each node. `packages` is undefined if the list of updates could not be read. Reading
-   * it requires the Sys.Modify privilege.
+   * The pending package updates of each node. `packages` is undefined if the list of updates could not be read.
+   * `isPartial` is set if it counts only Proxmox's own packages.
    */
   readonly pendingUpdates: readonly {
     readonly node: string
     readonly packages?: number
+    readonly isPartial?: boolean
     readonly needsReboot: boolean
   }[]
   /** The latest guest patching run, or null until Ansible has reported one. */

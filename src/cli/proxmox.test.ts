@@ -79,6 +79,20 @@ describe('proxmox role', () => {
     }
   })
 
+  it.each([
+    ['only watches', '', []],
+    ['starts failed services', 'recovery: { startFailedServices: true }', ['Sys.Modify']],
+  ])('on Proxmox VE 9, a token that %s gets no other privilege to change anything', async (_, more, expected) => {
+    const own = join(directory, 'own.yaml')
+    const cluster =
+      '{ token: { id: "eye@pve!watchdog", secret: { env: TOKEN } }, endpoints: [{ url: "https://127.0.0.1:8006" }] }'
+    writeFileSync(own, `proxmox: [${cluster}]\n${more}`)
+    const { out } = await run(['proxmox', 'role', '--config', own, '--pve', '9'])
+    const granted = new Set([...out.matchAll(/--privs "([^"]*)"/g)].flatMap(([, list = '']) => list.split(',')))
+    expect(granted).toContain('Sys.Audit')
+    expect([...granted].filter((privilege) => !/\.(?:Audit|Syslog)$/.test(privilege))).toEqual(expected)
+  })
+
   it('proxmox role creates no token for a user that logs in with a password', async () => {
     const { out } = await run(['proxmox', 'role', '--no-token', '--user', 'eye@pam'])
     expect(out).toContain('pveum acl modify / --users eye@pam --roles ProxmoxWatchdogView --propagate 1')

@@ -24,6 +24,7 @@ export function configuredClusters(configuration: Configuration): readonly Confi
     settings: toClusterSettings(entry),
     features: [
       ...withHaFeature(enabledFeatures(entry, usesApiShutdown(entry, configuration)), entry.endpoints.length > 1),
+      ...serviceFeatures(configuration),
       ...applicationFeatures(entry, configuration),
       ...buttonFeatures(configuration),
       ...hostUpdateFeatures(entry, configuration),
@@ -56,7 +57,6 @@ function enabledFeatures(
   return [
     'views',
     ...(agentPrivileges ? (['agent'] as const) : []),
-    'updates',
     ...(journals ? (['journals'] as const) : []),
     ...(startMissed ? (['start-missed'] as const) : []),
     ...(restart ? (['guest-restart'] as const) : []),
@@ -66,6 +66,11 @@ function enabledFeatures(
     ...(ssh === undefined ? [] : (['node-watchdog'] as const)),
     ...(needsPowerControl ? (['power'] as const) : []),
   ]
+}
+
+/** Sys.Modify can change a node's network, so the full list of updates comes only with a repair that needs it anyway. */
+function serviceFeatures({ recovery }: Configuration): ProxmoxFeature[] {
+  return recovery.startFailedServices === true ? ['updates', 'start-services'] : []
 }
 
 function applicationFeatures({ cluster }: ProxmoxConfiguration, { applications }: Configuration): ProxmoxFeature[] {

@@ -21,7 +21,7 @@ export function proxmoxCommand(cli: Cli): Command {
     )
     .option(
       '--features <list>',
-      'the features to grant: views, agent, journals, updates, start-missed, guest-restart, ha-errors, guest-resets, guest-watchdog, guest-recover, app-restart, repair-buttons, node-watchdog, power, ceph-flags, host-updates; use all for every feature except guest-resets and guest-watchdog',
+      'the features to grant: views, agent, journals, updates, start-services, start-missed, guest-restart, ha-errors, guest-resets, guest-watchdog, guest-recover, app-restart, repair-buttons, node-watchdog, power, ceph-flags, host-updates; use all for every feature except guest-resets and guest-watchdog',
     )
     .option('--user <user@realm>', 'the user; by default the configured one, or watchdog@pve')
     .option('--token <name>', 'the name of the token; by default the configured one, or watchdog')

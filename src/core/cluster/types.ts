@@ -368,10 +368,9 @@ export type NodeUpdates = {
     readonly to: string
     readonly origin?: string
   }[]
-  /**
-   * True if the list of pending updates could not be read. Reading it requires the Sys.Modify privilege. If true,
-   * `pending` is empty and must be ignored.
-   */
+  /** True if `pending` covers only Proxmox's own packages, because the full list requires the Sys.Modify privilege. */
+  readonly isPartial?: boolean
+  /** True if the list of pending updates could not be read. If true, `pending` is empty and must be ignored. */
   readonly pendingUnknown?: boolean
   readonly runningKernel?: string
   /**

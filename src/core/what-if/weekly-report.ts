@@ -385,10 +385,11 @@ function countUpdates({ updates }: NodeModel): number | undefined {
 
 function describeUpdates(nodes: readonly NodeModel[]): string | undefined {
   const counts = nodes.map(countUpdates).filter((count): count is number => Boolean(count))
-  if (counts.length === 0)
-    return nodes.length > 0 && nodes.every((node) => countUpdates(node) === 0) ? 'No updates are pending.' : undefined
+  const isPartial = nodes.some(({ updates }) => updates?.value.isPartial)
+  const none = isPartial ? 'Proxmox’s own packages are up to date.' : 'No updates are pending.'
+  if (counts.length === 0) return nodes.length > 0 && nodes.every((node) => countUpdates(node) === 0) ? none : undefined
   const total = counts.reduce((sum, count) => sum + count)
-  return `${formatCount(total, 'update is', 'updates are')} pending on ${formatCount(counts.length, 'node')}.`
+  return `${isPartial ? 'At least ' : ''}${formatCount(total, 'update is', 'updates are')} pending on ${formatCount(counts.length, 'node')}.`
 }
 
 function describeEvents(events: WeeklyReportInput['events']): string {

@@ -67,6 +67,7 @@ export function buildPendingUpdates(models: readonly ClusterModel[]): OverviewSe
       nodes.map((node) => ({
         node: models.length > 1 ? `${cluster}/${node.name}` : node.name,
         packages: node.updates?.value.pendingUnknown === true ? undefined : node.updates?.value.pending.length,
+        isPartial: node.updates?.value.isPartial,
         needsReboot: node.rebootRequired === true,
       })),
     )

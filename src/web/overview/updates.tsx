@@ -66,8 +66,12 @@ export function UpdatesCard({ updates, pendingUpdates }: Pick<Overview, 'updates
 
 function PendingUpdates({ nodes }: { nodes: Overview['pendingUpdates'] }) {
   if (nodes.length === 0) return <p class="sentences">Click Plan to check for pending updates.</p>
-  const nodesBySummary = Map.groupBy(nodes, ({ packages, needsReboot }) =>
-    joinWithDots(!!packages && `${formatCount(packages, 'update')} pending`, needsReboot && 'reboot needed'),
+  const nodesBySummary = Map.groupBy(nodes, ({ packages, isPartial, needsReboot }) =>
+    joinWithDots(
+      !!packages && `${formatCount(packages, 'update')} pending`,
+      needsReboot && 'reboot needed',
+      isPartial && (packages ? 'only Proxmox’s own packages are counted' : 'Proxmox’s own packages are up to date'),
+    ),
   )
   return (
     <DefinitionList

@@ -56,6 +56,14 @@ test.each([
   expect(summary[0]).toBe('1 thing could not be checked.')
 })
 
+test.each([
+  [[], 'Proxmox’s own packages are up to date.'],
+  [[{ package: 'pve-manager', to: '9.2.11' }], 'At least 1 update is pending on 1 node.'],
+])('if only Proxmox’s own packages are known and %j are pending, the report claims no more', (pending, sentence) => {
+  const nodes = [{ name: 'pve1', updates: { fresh: true, value: { pending, isPartial: true } } }]
+  expect(build({ nodes }).summary.join(' ')).toContain(sentence)
+})
+
 test('silenced and disabled alerts are counted, but need no attention', () => {
   const findings = [{ alert: 'B', severity: 'warning', sentence: 'sda is worn.' }]
   const firing = [alert('old is stopped', { muted: { by: 'silence' } })]

@@ -40,16 +40,14 @@ const ageMs = (poller: EndpointPoller, clock: ManualClock, section: Section) =>
   clock.now().monoMs - (poller.readings[section]?.at.monoMs ?? Number.NEGATIVE_INFINITY)
 
 describe('a responding node', () => {
-  test('all sections of a node are read within a minute, and an unsupported or forbidden section fails alone', async () => {
+  test('all sections of a node are read within a minute, and an unsupported section fails alone', async () => {
     const { clock, poller } = polling(pveNodeScript('pve1'))
     await clock.advance(61_000)
     expect(Object.keys(poller.readings).sort()).toEqual(SECTIONS.filter((section) => section !== 'ceph').sort())
     expect(Object.entries(poller.errors).map(([section, { code }]) => [section, code])).toEqual([
       ['ceph', 'not-supported'],
-      ['updates', 'forbidden'],
     ])
-    expect(poller.errors.updates?.sentence).toContain('Sys.Modify')
-    expect(poller.readings.updates?.value).toMatchObject({ pending: [], pendingUnknown: true })
+    expect(poller.readings.updates?.value).toMatchObject({ pending: [], isPartial: true })
     expect(poller.readings.node?.value).toMatchObject({
       bootId: '571ed45b8fdd4c1e8ffb25745dce631b',
       clockS: expect.any(Number),

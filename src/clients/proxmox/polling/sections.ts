@@ -9,7 +9,7 @@ import { readResources } from '../reading/resources.ts'
 import { readServices } from '../reading/services.ts'
 import { readClusterStatus } from '../reading/status.ts'
 import { readStorage } from '../reading/storage.ts'
-import { readKernels, readPendingUpdates } from '../reading/updates.ts'
+import { readKernels, readPendingUpdates, readProxmoxUpdates } from '../reading/updates.ts'
 import { readVersion } from '../reading/version.ts'
 import { readVotes } from '../reading/votes.ts'
 import { GuestsSection } from './guests-section.ts'
@@ -97,8 +97,8 @@ const APT_VERSIONS_PATH = '/nodes/{node}/apt/versions'
 const APT_UPDATES_PATH = '/nodes/{node}/apt/update'
 
 /**
- * Reads the kernel versions (which needs Sys.Audit) and the pending updates (which needs Sys.Modify). The kernel
- * versions are reported even without permission to list updates, because they show whether the node needs a reboot.
+ * Reads the kernel versions (which needs Sys.Audit) and the pending updates (which needs Sys.Modify). A token that
+ * only watches lacks that privilege, and gets the updates of Proxmox's own packages from the first response.
  */
 const updatesSection: SectionReader<'updates'> = {
   section: 'updates',
@@ -108,6 +108,10 @@ const updatesSection: SectionReader<'updates'> = {
     const kernels = readKernels(versions.value.data)
     if (kernels === undefined) return unexpectedFormatFailure(versions.value.at, APT_VERSIONS_PATH)
     const updateList = await request({ method: 'GET', path: APT_UPDATES_PATH, params: { node } })
+    if (!updateList.ok && updateList.code === 'forbidden') {
+      const value = { ...kernels, pending: readProxmoxUpdates(versions.value.data), isPartial: true }
+      return { ok: true, at: versions.value.at, value }
+    }
     const pending = updateList.ok ? readPendingUpdates(updateList.value.data) : undefined
     if (updateList.ok && pending === undefined) return unexpectedFormatFailure(updateList.value.at, APT_UPDATES_PATH)
     if (pending !== undefined) return { ok: true, at: versions.value.at, value: { ...kernels, pending } }

@@ -17,7 +17,7 @@ import { readServices } from './services.ts'
 import { readClusterStatus } from './status.ts'
 import { readStorage } from './storage.ts'
 import { readTaskStatus } from './task-status.ts'
-import { readKernels, readPendingUpdates } from './updates.ts'
+import { readKernels, readPendingUpdates, readProxmoxUpdates } from './updates.ts'
 import { readVersion } from './version.ts'
 import { readVotes } from './votes.ts'
 
@@ -40,6 +40,7 @@ test('no parser throws on arbitrary input', () => {
     parseTaskList,
     readKernels,
     readPendingUpdates,
+    readProxmoxUpdates,
     readVersion,
     readVotes,
     (data: unknown) => readTaskStatus('UPID:a:', data),
@@ -244,6 +245,16 @@ describe('kernels', () => {
     ]
     expect(readKernels(packages)).toEqual({ runningKernel: '6.8.12-9-pve', newestKernel: '6.8.12-10-pve' })
   })
+})
+
+test('the list of versions shows an update only for an installed package whose candidate differs', () => {
+  const packages = [
+    { Package: 'pve-manager', CurrentState: 'Installed', OldVersion: '9.2.10', Version: '9.2.11' },
+    { Package: 'corosync', CurrentState: 'Installed', OldVersion: '3.1.9', Version: '3.1.9' },
+    { Package: 'ceph-fuse', CurrentState: 'NotInstalled', Version: '19.2.3' },
+    { Package: 'lvm2', CurrentState: 'ConfigFiles', OldVersion: '2.03.16', Version: '2.03.31' },
+  ]
+  expect(readProxmoxUpdates(packages)).toEqual([{ package: 'pve-manager', from: '9.2.10', to: '9.2.11' }])
 })
 
 test('a running task has no end time or status, and a task with warnings counts as successful', () => {

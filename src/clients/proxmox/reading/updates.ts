@@ -12,6 +12,16 @@ export function readPendingUpdates(data: unknown): NodeUpdates['pending'] | unde
 }
 
 /**
+ * Returns the updates that `GET /nodes/{node}/apt/versions` shows, which lists only Proxmox's important packages. In its
+ * rows, `OldVersion` is installed and `Version` is apt's candidate (PVE/API2/APT.pm).
+ */
+export function readProxmoxUpdates(data: unknown): NodeUpdates['pending'] {
+  const isOutdated = (row: Row) =>
+    row.CurrentState === 'Installed' && row.OldVersion !== undefined && row.OldVersion !== row.Version
+  return readPendingUpdates(asRows(data)?.filter(isOutdated)) ?? []
+}
+
+/**
  * Parses `GET /nodes/{node}/apt/versions`. The running kernel is reported in the row of one package, usually
  * `proxmox-ve`.
  */

@@ -42,6 +42,7 @@ describe('the privileges of the features', () => {
   it.each([
     ['journals', '/nodes/{node}/journal', 'GET', '/nodes/{node}'],
     ['updates', '/nodes/{node}/apt/update', 'GET', '/nodes/{node}'],
+    ['start-services', '/nodes/{node}/services/{service}/start', 'POST', '/nodes/{node}'],
     ['start-missed', '/nodes/{node}/qemu/{vmid}/status/start', 'POST', '/vms/{vmid}'],
     ['node-watchdog', '/cluster/ha/status/disarm-ha', 'POST', '/'],
     ['power', '/nodes/{node}/status', 'POST', '/nodes/{node}'],

@@ -7,6 +7,7 @@ export const PROXMOX_FEATURES = [
   'agent',
   'journals',
   'updates',
+  'start-services',
   'start-missed',
   'guest-restart',
   'ha-errors',
@@ -46,7 +47,11 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
     needs: [{ path: '/nodes', anyOf: ['Sys.Syslog'], below: true }],
   },
   updates: {
-    means: 'the list of pending updates, which Proxmox shows only with Sys.Modify',
+    means: 'the pending updates of all packages instead of only Proxmox’s own',
+    needs: [{ path: '/nodes', anyOf: ['Sys.Modify'], below: true }],
+  },
+  'start-services': {
+    means: 'starting Proxmox’s services after they have failed',
     needs: [{ path: '/nodes', anyOf: ['Sys.Modify'], below: true }],
   },
   'start-missed': {

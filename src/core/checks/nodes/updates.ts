@@ -1,3 +1,4 @@
+import type { NodeUpdates } from '../../cluster/types.ts'
 import { type Check, type CheckAlert, HOUR } from '../frame/check.ts'
 import {
   buildMetricSamples,
@@ -30,6 +31,8 @@ const rebootRequired: CheckAlert = {
   describeResolution: nodeResolutionMessage(({ name }) => `${name} is running the newest installed kernel.`),
 }
 
+const describeScope = (updates: NodeUpdates | undefined) => (updates?.isPartial ? ' of Proxmox’s own packages' : '')
+
 const updatesPending: CheckAlert = {
   severity: 'info',
   subjectKind: 'node',
@@ -43,12 +46,14 @@ const updatesPending: CheckAlert = {
       if (updates?.fresh !== true || updates.value.pendingUnknown === true || updates.value.pending.length === 0)
         return undefined
       const { pending } = updates.value
-      return `${name} has ${pending.length} pending ${pending.length === 1 ? 'update' : 'updates'}.`
+      return `${name} has ${pending.length} pending ${pending.length === 1 ? 'update' : 'updates'}${describeScope(updates.value)}.`
     }),
   isKnown: (context, subject) =>
     createFreshnessPredicate('updates')(context, subject) &&
     findNodeByName(context.model, subject)?.updates?.value.pendingUnknown !== true,
-  describeResolution: nodeResolutionMessage(({ name }) => `${name} has no pending updates.`),
+  describeResolution: nodeResolutionMessage(
+    ({ name, updates }) => `${name} has no pending updates${describeScope(updates?.value)}.`,
+  ),
 }
 
 export const updates: Check = {
@@ -59,7 +64,7 @@ export const updates: Check = {
   alerts: { PveRebootRequired: rebootRequired, PveUpdatesPending: updatesPending },
   metrics: {
     proxmox_watchdog_cluster_updates_pending: {
-      help: 'Number of packages with pending updates; absent if the watchdog lacks the privilege to list them.',
+      help: 'Number of packages with pending updates; only Proxmox’s own packages count if the token lacks Sys.Modify.',
       labels: ['node'],
       samples: ({ model }) =>
         buildMetricSamples(model.nodes, ({ name, updates }) => [

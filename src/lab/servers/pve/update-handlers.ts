@@ -31,12 +31,13 @@ const INSTALLED_PACKAGES = [
  * kernel has its own entry.
  */
 export const listPackageVersions: RouteHandler = ({ node, version }) => {
+  const findUpdate = (name: string) => node.updates.find((update) => update.package === name)
   const buildRow = (name: string, installedVersion: string) => ({
     Package: name,
     Title: name,
     Description: name,
-    Version: installedVersion,
-    OldVersion: installedVersion,
+    Version: findUpdate(name)?.to ?? installedVersion,
+    OldVersion: findUpdate(name)?.from ?? installedVersion,
     CurrentState: 'Installed',
     Origin: 'Proxmox',
     Arch: 'amd64',
