@@ -189,6 +189,11 @@ export class MessageRules {
     const chronicle = this.#chronicle
     const isOverdue = ({ state, sinceMs }: Host) => state === 'booting' && world.nowMs - sinceMs > BOOT_OVERDUE_MS
     const isAway = cluster.nodes.some((node) => chronicle.absenceOf(node) !== undefined)
+    // With `onWedged: cycle` the watchdog may cut a running node, whose firmware may then leave it off.
+    const staysOffAfterCut = (node: ClusterNode) => {
+      const { by, isOnBattery } = chronicle.absenceOf(node) ?? {}
+      return by === 'watchdog' && !isOnBattery && node.host.state === 'standby'
+    }
     const isServiceLost = cluster.guests.some((guest) => isProvider(guest) && chronicle.absenceOf(guest))
     return (
       chronicle.disturbanceCount > 0 ||
@@ -198,6 +203,7 @@ export class MessageRules {
       cluster.ha.services.some(({ state }) => state === 'error') ||
       (isAway && cluster.cephFlags !== undefined) ||
       isServiceLost ||
+      cluster.nodes.some(staysOffAfterCut) ||
       cluster.nodes.some((node) => this.#isShutdownInDoubt(node)) ||
       world.hosts.some(({ name, state }) => name === NAS.name && state !== 'up') ||
       // Proxmox shows no difference between a guest's own shutdown and its crash.
