@@ -51,7 +51,8 @@ export function isHaLockLossExpected(state: State, name = ''): boolean {
 export function isMerelyLeased(state: State, host: string): boolean {
   const outage = activePowerOutage(state)
   const progress = outage?.phase === 'on-battery' ? outage.hosts[host] : undefined
-  if (progress === undefined || !isIdle(progress) || state.liveHosts[host]?.verdict !== 'up') return false
+  const { verdict, guestReply } = state.liveHosts[host] ?? {}
+  if (progress === undefined || !isIdle(progress) || (verdict !== 'up' && guestReply === undefined)) return false
   return !Object.values(state.requests).some(
     ({ target, purpose }) => target === host && (purpose === 'maintenance' || purpose === 'update'),
   )

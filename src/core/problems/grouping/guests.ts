@@ -14,6 +14,7 @@ import { findPresence } from '../../power/presence/presence.ts'
 import { isReportedDown } from '../../queries/guest-reports.ts'
 import type { RepairOutlook } from '../../state/features/guest-repairs.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
+import { nodeToHostName } from '../../state/node-hosts.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
 import { followReturn, type GuestProgress, toGuestRecordKey } from '../down/guests.ts'
 import { findCheckContext, hostToNodeName } from '../down/site.ts'
@@ -88,7 +89,7 @@ export function listGuestFates(site: ProblemContext, outage: Outage): readonly G
           outlook,
           context,
           isMoved,
-          isOnLiveNode: site.state.liveHosts[hostsByNode.get(guest.node) ?? '']?.guestReply !== undefined,
+          isOnLiveNode: site.state.liveHosts[nodeToHostName(site.state, cluster, guest.node)]?.guestReply !== undefined,
           upMs: run?.upMs,
         },
       ]

@@ -1256,4 +1256,12 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [4.5, 'shutdown', 'pve3'],
     ],
   },
+  'a short power failure does not ask for the restart of a node whose guests respond': {
+    broke: 'wrongly silent',
+    site: { nodes: '1', upses: 'one', application: { guest: 'postgres', restart: true } },
+    episodes: [
+      [0.1, 'address changed', 'pve1', 17],
+      [3, 'blackout', '', 7],
+    ],
+  },
 }
