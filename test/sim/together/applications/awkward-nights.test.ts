@@ -149,7 +149,7 @@ test('a guest that crashes with a dead application gets no all-clear', async () 
   await wait(8)
   act('guest-stop')
   await wait(18)
-  expect(levels()).toEqual(['CRITICAL', 'WARNING'])
+  expect(levels()).toEqual(['CRITICAL', 'CRITICAL'])
 })
 
 test('a pair stops the reboot of a container after a takeover, and starts it', async () => {
