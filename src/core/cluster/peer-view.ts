@@ -9,7 +9,12 @@ import { type ClusterHost, findUnmatchedHosts, matchNodesToHosts } from './host-
 import { buildClusterModel } from './model.ts'
 import type { ClusterModel, NodeModel } from './model-types.ts'
 import { summarizePeerReports } from './peer-reports.ts'
-import { findBlockingStorageProblem, listStorageTroubleByNode, listStorageTroubleCauses } from './storage-problems.ts'
+import {
+  findBlockingStorageProblem,
+  listStorageTroubleByNode,
+  listStorageTroubleCauses,
+  withLastingCephProblems,
+} from './storage-problems.ts'
 import type { ClusterViews } from './types.ts'
 
 /** A crash in a node's journal explains the node's silence only if the node is declared down within this time. */
@@ -87,7 +92,8 @@ export function buildPeerViewFromModel(
       host,
       `${host} has left cluster ${model.cluster}. Remove it from the configuration, or set hosts[].node to none.`,
     )
-  const storageTroubleByNode = listStorageTroubleByNode(model)
+  const storageModel = withLastingCephProblems(model, rawViews)
+  const storageTroubleByNode = listStorageTroubleByNode(storageModel)
   const isHaRecent = model.ha !== undefined && model.ha.ageMs <= SELF_FENCE_WITHIN_MS
   const selfFencing = hostsMatching(
     ({ viewQuality, lrm }) => isHaRecent && viewQuality === 'no-quorum' && lrm?.watchdog === 'active',
@@ -113,8 +119,8 @@ export function buildPeerViewFromModel(
     // The hosts whose loss would leave the cluster without quorum. Offline hosts are never listed, because they do not
     // vote.
     costsQuorum: hostsMatching(({ costsQuorum }) => costsQuorum === true),
-    storageTrouble: findBlockingStorageProblem(model),
-    storageTroubleCauses: listStorageTroubleCauses(model),
+    storageTrouble: findBlockingStorageProblem(storageModel),
+    storageTroubleCauses: listStorageTroubleCauses(storageModel),
     storageTroubleByHost: storageTroubleByNode && byHost(storageTroubleByNode),
     tasks: byHost(describeCriticalTasksByNode(model)),
     cleanStops: byHost(stops),

@@ -1,8 +1,10 @@
 import { formatList } from '../format.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
+import { elapsedMs } from '../time.ts'
 import { isUninterruptible } from './critical-tasks.ts'
 import type { ClusterModel, GuestModel, StorageModel } from './model-types.ts'
 import { isRunning } from './tasks.ts'
+import type { ClusterViews } from './types.ts'
 
 /**
  * Matches the Ceph health checks that make it unsafe to cut power: unavailable data, damaged data and full storage.
@@ -13,6 +15,29 @@ import { isRunning } from './tasks.ts'
  */
 const BLOCKING_CEPH_CHECK_PATTERN =
   /^(?:PG_AVAILABILITY|PG_DAMAGED|PG_RECOVERY_FULL|PG_BACKFILL_FULL|OSD_FULL|OSD_BACKFILLFULL|POOL_FULL|OBJECT_UNFOUND|OSD_SCRUB_ERRORS|OSD_OUT_OF_ORDER_FULL|FS_DEGRADED|MDS_ALL_DOWN|MDS_DAMAGE)\b/
+
+/** Matches those of the blocking checks that a host's failure does not raise within minutes, and that do not pass. */
+const LASTING_CEPH_CHECK_PATTERN =
+  /^(?:PG_DAMAGED|PG_RECOVERY_FULL|PG_BACKFILL_FULL|OSD_FULL|OSD_BACKFILLFULL|POOL_FULL|OSD_SCRUB_ERRORS|OSD_OUT_OF_ORDER_FULL|MDS_DAMAGE)\b/
+
+/** Reports whether a health check, or an entry of `listStorageTroubleCauses`, says that Ceph is full or damaged. */
+export function isLastingCephProblem(check: string): boolean {
+  return LASTING_CEPH_CHECK_PATTERN.test(check)
+}
+
+/**
+ * Ceph cannot be read without quorum, or just after the node that reported it has failed. If it was full or damaged at
+ * the last reading, the returned model treats that as current.
+ */
+export function withLastingCephProblems(model: ClusterModel, { views }: ClusterViews): ClusterModel {
+  if (model.ceph?.fresh === true) return model
+  const [newest] = Object.values(views)
+    .flatMap(({ node, ceph }) => (ceph === undefined ? [] : { ...ceph, node, ageMs: elapsedMs(ceph.at, model.at) }))
+    .toSorted((a, b) => a.ageMs - b.ageMs)
+  const checks = newest?.value.checks.filter(isLastingCephProblem) ?? []
+  if (newest === undefined || checks.length === 0) return model
+  return { ...model, ceph: { ...newest, fresh: true, value: { ...newest.value, checks } } }
+}
 
 /**
  * Describes a storage problem that makes it unsafe to cut power, or returns undefined if there is none. Two problems

@@ -1,7 +1,11 @@
+import { isLastingCephProblem } from '../cluster/storage-problems.ts'
 import type { Draft } from '../state/draft.ts'
 import { getClusterFeeds, getMeta } from '../state/initial.ts'
 import type { ClusterFeeds, ClusterPeerStatus } from '../state/types.ts'
-import { elapsedMs } from '../time.ts'
+import { addMs, elapsedMs, MINUTE_MS } from '../time.ts'
+
+/** The usual time between two polls of Ceph's health. */
+const CEPH_POLL_MS = MINUTE_MS
 
 /** Stores the latest status of each cluster, and what the guards need to remember of the earlier ones. */
 export function recordClusterViews(draft: Draft, feeds: ClusterFeeds): void {
@@ -35,7 +39,9 @@ function withStorageHistory(
   const uses = Object.entries(view.storageTroubleByHost ?? {}).flatMap(([host, causes]) =>
     causes.map((cause) => ({ host, cause, at: now })),
   )
-  return { ...view, storageUses: [...earlierUses, ...uses], storageTroubleSince: before?.storageTroubleSince ?? now }
+  // A host that fails between two polls cannot have filled or damaged Ceph, which may have failed just after the first.
+  const since = view.storageTroubleCauses?.some(isLastingCephProblem) ? addMs(now, -CEPH_POLL_MS) : now
+  return { ...view, storageUses: [...earlierUses, ...uses], storageTroubleSince: before?.storageTroubleSince ?? since }
 }
 
 /** Persists the nodes of a cluster, so that a standalone or last node is recognized after a restart while it is down. */

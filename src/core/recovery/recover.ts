@@ -17,6 +17,7 @@ import { getHostRecord, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { HostRecord, LiveHostState, State } from '../state/types.ts'
 import { elapsedMs, type Instant, isReached } from '../time.ts'
+import { watchAbortedCut } from './aborted-cut.ts'
 import { announceCut } from './announce-cut.ts'
 import { trackStorms } from './storms.ts'
 import { advanceMappingVerification, checkRestartAfterShortCut, recordRecoveryProof } from './verification.ts'
@@ -155,6 +156,7 @@ function handleDeadHost(
   const { outage } = getHostRecord(draft.state, host.name)
   if (isFailedSpare && outage !== undefined && !outage.isConfirmed)
     draft.updateHostRecord(host.name, { outage: { ...outage, isConfirmed: true } })
+  watchAbortedCut(draft, host)
   if (findTargetOperation(draft.state, host.name) !== undefined) return
   resolveUncertainMapping(draft, host, unresponsive)
   const refusals = lockOutIfCycleLimitReached(

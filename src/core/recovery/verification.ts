@@ -1,6 +1,6 @@
 import { findHostPolicy } from '../power/arbiter.ts'
 import { markMappingSuspect } from '../power/outlets.ts'
-import { findFailedStart, getPrimaryOutletKeys } from '../queries/proofs.ts'
+import { areOutletsProven, findFailedStart, getPrimaryOutletKeys, hasPassedLoadTest } from '../queries/proofs.ts'
 import type { Draft } from '../state/draft.ts'
 import { outletKey } from '../state/features/power.ts'
 import type { RecoveryProof } from '../state/features/proofs.ts'
@@ -79,10 +79,22 @@ export function recordRecoveryProof(draft: Draft, host: string, outage: Outage):
   const lastProof = getHostRecord(draft.state, host).proofs?.at(-1)
   if (outlets === undefined || (lastProof !== undefined && onAt !== undefined && isReached(onAt, lastProof.at))) return
   if (outage.hasStayedOff || findFailedStart(draft.state, host, 'cut') !== undefined) return
+  if (outage.shortCutAt !== undefined && !isCablingKnown(draft, host, outlets)) return
   const deadMs = measureElapsedMs(draft, relapsedAt ?? startedAt)
   const downMs = deadMs === undefined ? undefined : deadMs + (noticeMs ?? 0)
   const bootMs = measureElapsedMs(draft, onAt)
   storeRecoveryProof(draft, host, { at: draft.now, by: 'recovery', outlets, noticeMs, bootMs, downMs })
+}
+
+/**
+ * A host on another outlet replies during a long cut if it was only rebooting or out of reach. It returns after a short
+ * one just as it would have booted, so that cut says nothing about the cabling.
+ */
+function isCablingKnown({ state }: Draft, name: string, outlets: readonly string[]): boolean {
+  const host = findHostPolicy(state, name)
+  if (host === undefined) return false
+  const isPrimary = outlets.every((key) => getPrimaryOutletKeys(host).includes(key))
+  return areOutletsProven(state, host, outlets) || (isPrimary && hasPassedLoadTest(state, host))
 }
 
 /**
@@ -150,7 +162,9 @@ function finishVerification(draft: Draft, host: HostPolicy, verifying: MappingVe
  * like a boot, and only its uptime shows that the outlet is wrong.
  */
 export function checkRestartAfterShortCut(draft: Draft, host: HostPolicy): void {
-  const { outage } = getHostRecord(draft.state, host.name)
+  const { outage, bootGraceUntil } = getHostRecord(draft.state, host.name)
+  // The proof of this cycle is recorded when its boot grace ends, and depends on `shortCutAt`.
+  if (bootGraceUntil !== undefined) return
   // A time from another boot or instance may come from a wrong clock.
   if (outage?.recoveredAt === undefined || outage.shortCutAt?.bootId !== draft.now.bootId) return
   const boot = detectRebootSincePowerCut(draft, host, { since: outage.recoveredAt, offAt: outage.shortCutAt })

@@ -348,6 +348,7 @@ describe('results', () => {
     const bench = new Bench().endCycle('cut')
     const { now } = bench
     const outage = { ...bench.state.hosts.pve1!.outage!, cycles: 1, cycledBy: ['strip/0'], shortCutAt: now, onAt: now }
+    bench.record({ provenOutlets: ['strip/0'] })
     bench.record({ outage, bootGraceUntil: addMs(now, PVE1.bootGraceMs) })
     const { state, host } = bench.pass(minutes).set({ isUp: true }).pass(1)
     expect(predictStartAfterCut(state, host)).toBe('firmware')

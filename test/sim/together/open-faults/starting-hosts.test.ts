@@ -12,7 +12,10 @@ test.each([
 ] as const)(
   'known failure: a pressed button does not prove recovery (%s, %d min after the cut)',
   async (outlets, minutes) => {
-    const { site, wait, cuts } = await openSite({ nodes: '1', firmware: 'stays off', wakeOnLan: 'forgotten', outlets })
+    const { site, wait, cuts } = await openSite(
+      { nodes: '1', firmware: 'stays off', wakeOnLan: 'forgotten', outlets },
+      ({ watchdog }) => (watchdog.sections = { recovery: { offHold: '30s', bootGrace: '10m' } }),
+    )
     site.act({ kind: 'hang', host: 'pve1' })
     await wait(5, () => cuts().length > 0)
     await wait(minutes)
@@ -31,17 +34,6 @@ test('known failure: a node stays off if its owner turned it off unseen just bef
   site.act({ kind: 'mains-on' })
   await wait(6)
   expect([stateOf('pve1'), cuts()], FIXED).toEqual(['up', []])
-})
-
-test('known failure: a node that is reset after a short cut does not prove a wrong outlet', async () => {
-  const { site, wait } = await openSite({ nodes: '1', outlets: 'unmetered' })
-  for (const host of site.world.hosts) host.supplies.length = 0
-  site.act({ kind: 'hang', host: 'pve1' })
-  await wait(4)
-  site.act({ kind: 'hold-power-button', host: 'pve1' })
-  site.act({ kind: 'press-power-button', host: 'pve1' })
-  await wait(3)
-  expect(getRecord(site)?.provenOutlets, FIXED).toEqual(['strip/0'])
 })
 
 test('known failure: a spare behind a hub is cut soon after the packet loss in which it hung', async () => {

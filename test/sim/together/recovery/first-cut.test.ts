@@ -103,6 +103,30 @@ test('an outlet is suspect if its node returns after a short cut without having 
   expect(site.watchdog.daemon?.state().hosts.pve1?.mappingSuspect?.sentence).toContain('kept running')
 })
 
+test('a node that is reset after a short cut does not prove a wrong outlet', async () => {
+  const { site, wait, stateOf } = await openSite({ nodes: '1', outlets: 'unmetered' })
+  for (const host of site.world.hosts) host.supplies.length = 0
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(4)
+  site.act({ kind: 'hold-power-button', host: 'pve1' })
+  site.act({ kind: 'press-power-button', host: 'pve1' })
+  await wait(3)
+  expect([listOffMinutes(site), stateOf('pve1')]).toEqual([[0.5], 'up'])
+  expect(site.watchdog.daemon?.state().hosts.pve1?.provenOutlets).toBeUndefined()
+})
+
+test('a short cut proves recovery once a test has shown the cabling', async () => {
+  const { site, wait } = await openSite({ nodes: '1' })
+  const listProofs = () => site.watchdog.daemon?.state().hosts.pve1?.proofs?.map(({ by }) => by)
+  const order = { order: 'switch', target: 'pve1', goal: 'cycle', verify: true, protected: false } as const
+  void site.ask('outlets verify', (daemon) => daemon.order({ ...order, reason: 'test', by: 'owner' }))
+  await wait(10, () => listProofs() !== undefined)
+  await wait(3)
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(5)
+  expect(listProofs()).toEqual(['test', 'recovery'])
+})
+
 deepTest('HA’s guests run again if a short cut brings their node back while HA is recovering them', async () => {
   // The node is back 110 s after its hang, and its HA lock lasts 120 s.
   const { findings, stillDown } = await playStory(

@@ -8,15 +8,6 @@ export type KnownFailure = {
   matches(finding: Finding): boolean
 }
 
-const TWO_HANGS_AFTER_CEPH: Story = {
-  site: { storage: 'ceph 3/2' },
-  episodes: [
-    [0.2, 'ceph fails'],
-    [2, 'hang', 'pve2'],
-    [18.3, 'hang', 'pve3'],
-  ],
-}
-
 /** The faults that are still open. A story that no longer fails must be moved to `fixed-stories.ts`. */
 export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
@@ -48,7 +39,10 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
   },
   {
     title: 'the watchdog’s own node fences itself if the first cut of a swapped outlet costs the quorum',
-    story: { site: { ha: 'yes', watchdog: 'guest', mapping: 'swapped' }, episodes: [[0, 'hang', 'pve2']] },
+    story: {
+      site: { ha: 'yes', watchdog: 'guest', mapping: 'swapped', bootSeconds: '120' },
+      episodes: [[0, 'hang', 'pve2']],
+    },
     matches: (finding) => is(finding, 'fenced itself', 'cables swapped', 'own node failed'),
   },
   {
@@ -57,14 +51,8 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'cut while booting', 'card dead'),
   },
   {
-    title: 'a swapped outlet is cut again if its first cut ended before the neighbour was missed',
-    story: { site: { ha: 'yes', watchdog: 'guest', mapping: 'swapped' }, episodes: [[0, 'hang', 'pve2']] },
-    matches: (finding) =>
-      is(finding, 'cut again', 'cables swapped', 'watchdog in a guest under HA fencing') ||
-      is(finding, 'cut again', 'mistaken for a node of the plan'),
-  },
-  {
-    title: 'the plan starts a node that its owner shut down if it is on the outlet of a node of the plan',
+    title:
+      'the plan starts a node that its owner shut down, or cuts one again, if it is on the outlet of a node of the plan',
     story: {
       site: { upses: 'one', timing: 'clock', mapping: 'swapped', guestStop: 'slow' },
       episodes: [
@@ -72,7 +60,9 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
         [5, 'blackout', '', 10],
       ],
     },
-    matches: (finding) => is(finding, 'started against its owner', 'mistaken for a node of the plan'),
+    matches: (finding) =>
+      is(finding, 'started against its owner', 'mistaken for a node of the plan') ||
+      is(finding, 'cut again', 'mistaken for a node of the plan'),
   },
   {
     title: 'Ceph stops under the guests if the first cut of a swapped outlet takes a second node down',
@@ -166,33 +156,22 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       is(finding, 'called critical', 'standby close to running power', 'only its peers saw it leave'),
   },
   {
-    title: 'a node is cut although Ceph had failed first, if Ceph was not polled before the node’s last reply',
-    story: {
-      site: { storage: 'ceph 3/2' },
-      episodes: [
-        [0.95, 'ceph fails'],
-        [1.8, 'hang', 'pve1'],
-      ],
-    },
-    matches: (finding) =>
-      is(finding, 'cut too early', 'Ceph failed just before it') && finding.sentence.includes('Ceph'),
-  },
-  {
     title: 'a node that reboots by itself after a panic is cut in a slow boot that has never been measured',
     story: { site: { nodes: '1', bootSeconds: '240' }, episodes: [[0, 'panic', 'pve1']] },
     matches: (finding) => is(finding, 'cut while booting', 'rebooting after a panic', 'boot never measured'),
   },
   {
     title: 'a node is cut although it could have quorum with a node that fell silent long before it',
-    story: TWO_HANGS_AFTER_CEPH,
+    story: {
+      site: { storage: 'ceph 3/2' },
+      episodes: [
+        [0.2, 'ceph fails'],
+        [2, 'hang', 'pve2'],
+        [18.3, 'hang', 'pve3'],
+      ],
+    },
     matches: (finding) =>
       is(finding, 'cut too early', 'other node failed long before it') && finding.sentence.includes('quorum'),
-  },
-  {
-    title: 'a loss of quorum makes the watchdog forget that Ceph had failed before a node',
-    story: TWO_HANGS_AFTER_CEPH,
-    matches: (finding) =>
-      is(finding, 'cut too early', 'quorum lost since it failed') && finding.sentence.includes('Ceph'),
   },
   {
     title: 'a wedged node that HA has reset is cut in a slow boot that has never been measured',
@@ -259,17 +238,18 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'cut blindly', 'upsd down before the power failure'),
   },
   {
-    title: 'Ceph stops under the guests if the plan cycles a swapped outlet to start a node',
+    title: 'Ceph stops under the guests if the plan cycles a swapped outlet whose meter is slow',
     story: {
       site: {
         storage: 'ceph 3/2',
         router: 'guest',
         upses: 'one',
         mapping: 'swapped',
+        meter: 'slow',
         timing: 'clock',
         on: { router: 'pve2' },
       },
-      episodes: [[0.005, 'blackout', '', 7]],
+      episodes: [[2, 'blackout', '', 7]],
     },
     matches: (finding) => is(finding, 'storage stopped', 'cables swapped', 'no quorum'),
   },
