@@ -16,6 +16,7 @@ import { applyProbesToOperations } from './operations/mapping.ts'
 import { handleCommandResult } from './operations/results.ts'
 import { handleOperatorRequest } from './orders/handle-order.ts'
 import { arbitratePowerRequests } from './power/arbiter.ts'
+import { detectContradictedOutlets } from './power/contradicted-outlets.ts'
 import { reportOutletConflicts } from './power/outlet-conflicts.ts'
 import { observeDevice, observeDeviceFailure } from './power/outlets.ts'
 import { recordPresence } from './power/presence/record.ts'
@@ -53,6 +54,7 @@ export function decide(state: State, input: Input, now: Instant, stepUpdates?: D
   if (input.kind !== 'started') discardEvidenceAfterStall(draft)
   recordInput(draft, input)
   recordPresence(draft, state, input)
+  detectContradictedOutlets(draft, state)
   startHosts(draft)
   if (!getRoundState(draft.state).stopping) stepPowerFailurePlan(draft, input)
   stepUpdates?.(draft, input)

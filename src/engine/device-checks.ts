@@ -1,3 +1,4 @@
+import { listDevicesForReboot, REBOOT_POLL_MS } from '../core/power/contradicted-outlets.ts'
 import { deviceCheckIntervalMs } from '../core/queries/proofs.ts'
 import type { DevicePoll } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -40,8 +41,20 @@ export class PeriodicDeviceChecker {
     while (!this.#closing.signal.aborted) {
       const names = this.#engine.state.policy.devices.map(({ name }) => name)
       await Promise.all(names.map((name) => this.#check(name)))
-      await this.#clock.sleep(deviceCheckIntervalMs(this.#engine.state), this.#closing.signal)
+      await this.#awaitNextRound()
     }
+  }
+
+  /** A reboot can fall between two rounds of checks, so the meters that may show it are also read meanwhile. */
+  async #awaitNextRound(): Promise<void> {
+    const { signal } = this.#closing
+    let remainingMs = deviceCheckIntervalMs(this.#engine.state)
+    for (; remainingMs > REBOOT_POLL_MS && !signal.aborted; remainingMs -= REBOOT_POLL_MS) {
+      await this.#clock.sleep(REBOOT_POLL_MS, signal)
+      const names = signal.aborted ? [] : listDevicesForReboot(this.#engine.state, this.#clock.now())
+      await Promise.all(names.map((name) => this.#check(name)))
+    }
+    await this.#clock.sleep(remainingMs, signal)
   }
 
   close(): void {

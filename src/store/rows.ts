@@ -48,6 +48,7 @@ const hostRowSchema = z.looseObject({
   announcedStop: stopSchema.optional(),
   rebootingSince: timestampSchema.optional(),
   unwatchedSince: timestampSchema.optional(),
+  repliesSince: timestampSchema.optional(),
   standbySince: timestampSchema.optional(),
   draw: z.looseObject({ mappingHash: z.string(), running: drawSchema, off: drawSchema.optional() }).optional(),
   startingSince: timestampSchema.optional(),
@@ -79,7 +80,7 @@ const hostRowSchema = z.looseObject({
       confirmedAt: timestampSchema,
     })
     .optional(),
-  mappingSuspect: timestampedMessageSchema.optional(),
+  mappingSuspect: timestampedMessageSchema.extend({ isFromMeters: z.literal(true).optional() }).optional(),
   mappingVerifiedAt: timestampSchema.optional(),
   provenOutlets: z.array(z.string()).readonly().optional(),
   proofs: z

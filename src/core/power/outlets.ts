@@ -10,6 +10,7 @@ import { getPolicyIndex } from '../state/policy-index.ts'
 import { listOperations } from '../state/rows.ts'
 import type { Input, LiveDeviceState, OutletRecord, PinnedDeviceIdentity, State } from '../state/types.ts'
 import { addMs, elapsedMs } from '../time.ts'
+import { logMeters } from './meter-log.ts'
 import { findHubUnderHa } from './moving-hub.ts'
 import { matchHostsByAlias, reportOutletConflicts } from './outlet-conflicts.ts'
 import { describeTurnOffCause, getTripCause, observeFaults } from './outlet-faults.ts'
@@ -125,6 +126,7 @@ export function observeDevice(
     identityOk,
     hubHost: undefined,
     meterChanges: countMeterChanges(before, readings),
+    meterLog: logMeters(before, readings),
   } satisfies Record<keyof LiveDeviceState, unknown>)
   if (identityOk === false) return
   for (const [outlet, reading] of Object.entries(readings)) recordExternalSwitch(draft, { device, outlet }, reading)
@@ -270,10 +272,10 @@ export function hostsOnOutlet(state: State, ref: DeviceRef): readonly HostPolicy
   return getPolicyIndex(state.policy).hostsOnOutlet(outletKey(ref))
 }
 
-export function markMappingSuspect(draft: Draft, host: string, sentence: string): void {
+export function markMappingSuspect(draft: Draft, host: string, sentence: string, isFromMeters?: true): void {
   if (getHostRecord(draft.state, host).mappingSuspect !== undefined) return
   draft.updateHostRecord(host, {
-    mappingSuspect: { at: draft.now, sentence },
+    mappingSuspect: { at: draft.now, sentence, ...(isFromMeters && { isFromMeters }) },
     mappingVerifiedAt: undefined,
     provenOutlets: undefined,
     loadTestedMapping: undefined,

@@ -23,9 +23,14 @@ export function countMeterChanges(
   return counts
 }
 
+export function isMeterProvedPrompt({ liveDevices }: State, { device, outlet }: DeviceRef): boolean {
+  return liveDevices[device]?.meterChanges?.[outlet] === PROMPT_CHANGES
+}
+
 /** Reports whether a host's devices would show its start at the next poll. A BMC that reports "off" needs no meter. */
-export function wouldShowStartPromptly({ liveDevices }: State, { levels }: HostPolicy): boolean {
-  const isProved = ({ device, outlet }: DeviceRef) => liveDevices[device]?.meterChanges?.[outlet] === PROMPT_CHANGES
+export function wouldShowStartPromptly(state: State, { levels }: HostPolicy): boolean {
+  const { liveDevices } = state
+  const isProved = (ref: DeviceRef) => isMeterProvedPrompt(state, ref)
   const isOff = ({ device, outlet }: DeviceRef) =>
     liveDevices[device]?.reachable === true && liveDevices[device].readings[outlet]?.state === 'off'
   return levels[0]?.every(isProved) === true || levels.some((outlets) => outlets.every(isOff))

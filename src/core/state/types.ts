@@ -63,8 +63,10 @@ export type HostRecord = {
   readonly standbySince?: Instant
   /** Whether the watchdog saw the host fall silent. It is stored only for a node whose peers are all off. */
   readonly isSilenceWatched?: boolean
-  /** The time at which the watchdog stopped cleanly while this lone node ran. It is kept until the node runs again. */
+  /** A time at which this node ran before it was left unwatched. It is kept until the node runs again. */
   readonly unwatchedSince?: Instant
+  /** A time since which this lone node has missed no check. It tells a later process that nobody saw it fall silent. */
+  readonly repliesSince?: Instant
   readonly draw?: LearnedDraw
   /** The first of a series of signs that the host is starting. It limits how long these signs can delay recovery. */
   readonly startingSince?: Instant
@@ -83,9 +85,9 @@ export type HostRecord = {
   readonly proxmoxPortAddress?: string
   /**
    * The reason why the host's configured outlets are suspected to be wrong. The field is cleared by an operator, or by
-   * a power cycle that verifies the outlets.
+   * a power cycle that verifies the outlets. `isFromMeters` says that a reboot or shutdown has shown it, without harm.
    */
-  readonly mappingSuspect?: { readonly at: Instant; readonly sentence: string }
+  readonly mappingSuspect?: { readonly at: Instant; readonly sentence: string; readonly isFromMeters?: true }
   /**
    * A warning that the last power cycle may have switched the wrong outlet. If the host does not boot in time, the
    * warning is moved to `mappingSuspect`.
@@ -317,6 +319,9 @@ export type LiveHostState = {
   readonly abandoned?: { readonly at: Instant; readonly times: number; readonly sentence: string }
 }
 
+/** The draw of each outlet of a device that was on, at one poll. */
+export type MeterPoll = { readonly at: Instant; readonly watts: Readonly<Record<string, number>> }
+
 export type LiveDeviceState = {
   readonly device: string
   readonly reachable: boolean | undefined
@@ -334,6 +339,8 @@ export type LiveDeviceState = {
   readonly hubHost?: string
   /** The number of polls in a row in which each outlet's draw has changed. */
   readonly meterChanges?: Readonly<Record<string, number>>
+  /** The recent polls of the meters, oldest first. */
+  readonly meterLog?: readonly MeterPoll[]
 }
 
 export type ProbeRoundState = {

@@ -37,6 +37,8 @@ export type Condition = {
   readonly quotesEvent?: true
   /** Reports whether availability is at stake now, although the alert declares a lesser stake. */
   isDisruptive?(context: AlertContext, subject: string): boolean
+  /** Reports whether only a protection is at stake now, although the alert declares more. */
+  isPrecaution?(state: State, subject: string): boolean
   /** Describes how the alert ended. */
   describeResolution(context: AlertContext, subject: string, record: AlertRecord): string
   /** Replaces the usual message for a result of `ended`, which says that the subject is no longer configured. */

@@ -44,6 +44,7 @@ export const DEVICE_ALERTS = {
       if (context.host(host) === undefined) return 'ended'
       return context.state.hosts[host]?.mappingSuspect === undefined ? 'over' : 'holds'
     },
+    isPrecaution: ({ hosts }, host) => hosts[host]?.mappingSuspect?.isFromMeters === true,
     summary: (_context, host) => `${host} may be mapped to the wrong outlet`,
     describe: (context, host) =>
       `${getHostState(context, host).record?.mappingSuspect?.sentence ?? ''} ${host} will not be power-cycled until you run proxmox-watchdog outlets verify ${host}.`.trim(),

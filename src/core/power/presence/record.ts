@@ -6,13 +6,12 @@ import type { Draft } from '../../state/draft.ts'
 import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { HostStop } from '../../state/features/evidence.ts'
 import type { TimedOutletReading } from '../../state/features/power.ts'
-import { getClusterFeeds, getHostRecord, getRoundState } from '../../state/initial.ts'
+import { getClusterFeeds, getHostRecord } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
 import type { Input, LiveHostState, State } from '../../state/types.ts'
 import { addMs, elapsedMs, HOUR_MS, type Instant, isReached } from '../../time.ts'
 import { findTargetOperation } from '../arbiter.ts'
-import { findSupplySign } from '../blackout.ts'
 import { isManagedElsewhere } from '../managed-elsewhere.ts'
 import { isHubMoving } from '../moving-hub.ts'
 import { followBoot } from './boots.ts'
@@ -30,6 +29,7 @@ import {
   isDuringPowerFailure,
   isFromEarlierProcess,
 } from './stops.ts'
+import { recordUnwatchedSilence } from './unwatched.ts'
 
 // Code outside this folder feeds presence through this file, and reads it through presence.ts.
 
@@ -41,8 +41,6 @@ const DEVICE_TIMEOUT_MS = 30_000
 const ON_TIME_TOLERANCE_MS = 5_000
 /** The time of day identifies a shutdown only if it is more recent than this. */
 const RECENT_STOP_MS = 12 * HOUR_MS
-/** A restart of the watchdog that is quicker than this cannot hide a whole shutdown. */
-const QUICK_RESTART_MS = 10_000
 
 /**
  * Stores what the watchdog could not find out again after a restart about the hosts that are off: how they stopped,
@@ -53,7 +51,7 @@ export function recordPresence(draft: Draft, before: State, input: Input): void 
   recordAbsences(draft, before)
   for (const host of draft.state.policy.hosts) {
     recordSilenceOfLastNode(draft, host)
-    recordSilenceOfLoneNode(draft, host)
+    recordUnwatchedSilence(draft, host)
     const draw = input.kind === 'round' ? readDraw(draft.state, host) : undefined
     followBoot(draft, host, before, draw)
     if (draw !== undefined) learnPowerDraw(draft, host, draw)
@@ -155,36 +153,6 @@ function recordSilenceOfLastNode(draft: Draft, host: HostPolicy): void {
   const others = listOtherNodes(state, host) ?? []
   if (others.length === 0 || others.some((other) => couldBeWitness(state, other, now))) return
   draft.updateHostRecord(host.name, { isSilenceWatched: live?.wasSeenUp === true || wasSeenToGo(state, host) })
-}
-
-/** An owner who stops the watchdog may shut a lone node down next, and that node has no peer to see it leave. */
-function recordSilenceOfLoneNode(draft: Draft, host: HostPolicy): void {
-  const { state, now } = draft
-  const since = state.hosts[host.name]?.unwatchedSince
-  if (since !== undefined) {
-    if (isWatchedAgain(draft, host, since)) draft.updateHostRecord(host.name, { unwatchedSince: undefined })
-    return
-  }
-  if (!getRoundState(state).stopping || listOtherNodes(state, host)?.length !== 0) return
-  const isRunning = getPresence(state, host, now).evidence === 'replies'
-  if (isRunning && !isWatchedAgain(draft, host, now)) draft.updateHostRecord(host.name, { unwatchedSince: now })
-}
-
-/** Reports whether a lone node has replied again, the watchdog is starting it, or a power failure explains its silence. */
-function isWatchedAgain({ state, now }: Draft, host: HostPolicy, since: Instant): boolean {
-  const { name } = host
-  const { outage, waking } = getHostRecord(state, name)
-  if (waking ?? findTargetOperation(state, name)) return true
-  const progress = activePowerOutage(state)?.hosts[name]
-  if (progress !== undefined && !progress.unseen) return true
-  const { stopping, startedAt } = getRoundState(state)
-  if (stopping) return false
-  if (since.bootId === startedAt.bootId && elapsedMs(since, startedAt) < QUICK_RESTART_MS) return true
-  const { verdict, failures } = state.liveHosts[name] ?? {}
-  if (failures === 0 && (verdict === 'up' || verdict === 'wedged')) return true
-  // A blackout does not explain a silence that had been found before it.
-  const foundAt = outage?.recoveredAt === undefined ? (outage?.relapsedAt ?? outage?.startedAt) : undefined
-  return findSupplySign(state, host, { from: since, until: foundAt ?? now }) !== undefined
 }
 
 /** A node that may be booting after a blackout counts, so that a peer which hangs in that boot is still recovered. */

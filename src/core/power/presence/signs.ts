@@ -202,7 +202,12 @@ export const SIGNS = {
   },
   'silence-unwatched': {
     reason: 'it fell silent while neither the watchdog nor another node was running',
-    find: (observation) => isSilenceUnwatched(observation.record) && { since: findFailureStart(observation) },
+    find(observation) {
+      const { live, record } = observation
+      // Every node that ran when the watchdog stopped is unwatched until its first reply, and may still be a witness.
+      const isSilent = live.verdict === 'down' || record.isSilenceWatched === false
+      return isSilent && isSilenceUnwatched(record) && { since: findFailureStart(observation) }
+    },
   },
   'no-reply': {
     reason: 'it does not respond',
@@ -268,7 +273,8 @@ function findOverdueStop(observation: Observation): Sign | false {
   return drawsRunningPower(observation) && { since: deadline, isGuess: stop.isGuess }
 }
 
-function mayMeterAnotherHost({ state, host }: Observation): boolean {
+function mayMeterAnotherHost({ state, host, record }: Observation): boolean {
+  if (record.mappingSuspect?.isFromMeters) return true
   return (host.levels[0] ?? []).some((ref) => findOutletConflict(state, host, ref)?.code === 'outlet-name-mismatch')
 }
 
@@ -296,7 +302,7 @@ export function isFailureConfirmed({ outage }: HostRecord): boolean {
   return outage?.isConfirmed === true && outage.recoveredAt === undefined
 }
 
-/** Reports whether the last running node, or a lone one, has not been seen since a time in which no watchdog ran. */
+/** Reports whether a node has not been seen since a time in which neither a watchdog nor a peer ran. */
 export function isSilenceUnwatched({ isSilenceWatched, unwatchedSince }: HostRecord): boolean {
   return isSilenceWatched === false || unwatchedSince !== undefined
 }

@@ -119,7 +119,7 @@ function rewordFullDisk(alert: ProblemAlert, site: ProblemContext | undefined): 
   return full?.raised?.holds ? { ...alert, summary: summary.replace('nearly full', 'full') } : alert
 }
 
-/** Returns the stake that an alert declares, unless this occurrence of it is disruptive or intended. */
+/** Returns the stake that an alert declares, unless this occurrence of it is disruptive, intended or a precaution. */
 function findStake(
   { alertname = '' }: Labels,
   site: ProblemContext | undefined,
@@ -127,12 +127,11 @@ function findStake(
 ): Stake | undefined {
   const stake = findAlertDefinition(alertname)?.stake
   if (site === undefined || record === undefined || stake === undefined) return stake
-  if (record.raised?.facts?.isIntended) return 'protection'
+  const condition = findAlertCondition(alertname)?.condition
+  if (record.raised?.facts?.isIntended || condition?.isPrecaution?.(site.state, record.subject)) return 'protection'
   if (stake === 'availability') return stake
   const context = new AlertContext(new Draft(site.state, site.now), site.state, false)
-  const isDisruptive =
-    record.raised?.facts?.isDisruptive ??
-    findAlertCondition(alertname)?.condition.isDisruptive?.(context, record.subject)
+  const isDisruptive = record.raised?.facts?.isDisruptive ?? condition?.isDisruptive?.(context, record.subject)
   return isDisruptive ? 'availability' : stake
 }
 

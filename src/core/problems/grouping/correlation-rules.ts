@@ -169,7 +169,14 @@ const CORRELATION_RULES: Readonly<Partial<Record<BuiltInAlertName, CorrelationRu
   ProxmoxOutletNotOn: { role: 'person', by: ['host'] },
   ProxmoxMaxPowerCycles: { role: 'person', by: ['host'] },
   ProxmoxRecoveryHeld: { role: 'person', by: ['host'], repeats: 'ProxmoxMaxPowerCycles', isSymptom: true },
-  OutletMappingSuspect: { role: 'worse', by: ['host'] },
+  OutletMappingSuspect: {
+    ...sharedDeviceFault(
+      'hosts may be mapped to the wrong outlets',
+      (names) => `The outlets of ${formatNameList(names)} are no longer suspect`,
+    ),
+    role: 'worse',
+    by: ['host'],
+  },
   KasaOutletHighPower: { role: 'effect', by: ['host'] },
   OutletNameMismatch: sharedDeviceFault(
     'outlets have different names on their power devices',

@@ -26,14 +26,6 @@ test('known failure: the last node of a site that was shut down unseen stays off
   expect(cuts(), FIXED).toEqual(['pve1'])
 })
 
-test('known failure: a single node stays off if a crashed watchdog has missed its whole shutdown', async () => {
-  const { site, wait, cuts } = await openSite({ nodes: '1', outlets: 'unmetered' })
-  site.kill(3 * 60_000)
-  site.act({ kind: 'shutdown', host: 'pve1' })
-  await wait(10, () => cuts().length > 0)
-  expect(cuts(), FIXED).toEqual(['pve1'])
-})
-
 test('known failure: a spare behind a hub rings if it hangs during packet loss', async () => {
   const { findings } = await playStory({
     site: { spare: 'yes', hub: 'outside' },

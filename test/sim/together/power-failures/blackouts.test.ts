@@ -113,13 +113,6 @@ describe('a lone node that is silent when the watchdog starts', () => {
 
   deepTest.each<[string, (night: Awaited<ReturnType<typeof open>>) => Promise<unknown>]>([
     [
-      'the watchdog had crashed',
-      async ({ site }) => {
-        site.watchdog.kill(5 * MINUTE)
-        site.act(hang)
-      },
-    ],
-    [
       'it had missed a check before the stop',
       async ({ site, wait, stopWatchdog }) => {
         site.act(hang)
@@ -139,8 +132,9 @@ describe('a lone node that is silent when the watchdog starts', () => {
       async ({ site, wait, stopWatchdog }) => {
         await stopWatchdog()
         await wait(6)
-        site.watchdog.kill(MINUTE)
         site.act(hang)
+        await wait(0.7)
+        site.watchdog.kill(MINUTE)
       },
     ],
     [

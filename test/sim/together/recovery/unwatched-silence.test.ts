@@ -1,0 +1,87 @@
+import { expect, test } from 'vitest'
+import { Audience } from '../../problems/audience.ts'
+import { MINUTE } from '../../setup.ts'
+import { openSite } from '../open-faults/known-failure.ts'
+import { isRing } from '../sites/arrivals.ts'
+import { Chronicle } from '../sites/chronicle.ts'
+import { Owner } from '../sites/owner.ts'
+
+const UNMETERED = { nodes: '1', outlets: 'unmetered' } as const
+/** A new process gives a host time to boot if its outlet has only just come on. */
+const SETTLE_MINUTES = 7
+
+test.each([UNMETERED, { nodes: '1', watts: '32 and 140' } as const])(
+  'a single node stays off, and its owner is told, if a crashed watchdog has missed its whole shutdown (%j)',
+  async (spec) => {
+    const audience = new Audience()
+    const { site, wait, cuts } = await openSite(spec, undefined, audience)
+    site.kill(3 * MINUTE)
+    site.act({ kind: 'shutdown', host: 'pve1' })
+    await wait(15)
+    expect(cuts()).toEqual([])
+    const rings = audience.on('slack', 'post').filter(isRing)
+    expect(rings.map(({ text }) => text)).toEqual([expect.stringMatching(/pve1.*may have been shut down/s)])
+  },
+)
+
+test('a single node that hangs after the watchdog has crashed is recovered if its meter shows that it runs', async () => {
+  const { site, wait, cuts } = await openSite({ nodes: '1' }, undefined, undefined, SETTLE_MINUTES)
+  site.kill(3 * MINUTE)
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(5.5)
+  expect(cuts()).toEqual(['pve1'])
+})
+
+test('a single node is recovered if it had missed a check before the watchdog crashed', async () => {
+  const { site, wait, cuts } = await openSite(UNMETERED, undefined, undefined, SETTLE_MINUTES)
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(0.7)
+  site.kill(3 * MINUTE)
+  await wait(5.5)
+  expect(cuts()).toEqual(['pve1'])
+})
+
+test('a single node is recovered if it hangs after it has replied to the next process', async () => {
+  const { site, wait, cuts } = await openSite(UNMETERED)
+  site.kill(MINUTE)
+  await wait(2)
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(3)
+  expect(cuts()).toEqual(['pve1'])
+})
+
+test('a single node is recovered if it hangs in its boot after a blackout that took the watchdog down too', async () => {
+  const { site, wait, cuts } = await openSite(UNMETERED)
+  site.act({ kind: 'break-boot', host: 'pve1', bootCount: 1 })
+  site.act({ kind: 'mains-off' })
+  await wait(1)
+  site.act({ kind: 'mains-on' })
+  await wait(15)
+  expect(cuts()).toEqual(['pve1'])
+})
+
+const PAIR_OF_NODES = { nodes: '2', qdevice: 'outside' } as const
+
+test('the last node of a site that was shut down after the watchdog stays off if its peer starts first', async () => {
+  const { site, wait, cuts, refusals } = await openSite({ ...PAIR_OF_NODES, outlets: 'unmetered' })
+  void new Owner(site, new Chronicle(site)).play([0, 'stop watchdog', '', 7])
+  await wait(0.5)
+  for (const host of ['pve2', 'pve1']) {
+    site.act({ kind: 'shutdown', host })
+    await wait(2)
+  }
+  site.act({ kind: 'press-power-button', host: 'pve2' })
+  await wait(15)
+  expect([cuts(), refusals('pve1')]).toEqual([[], ['shut-down']])
+})
+
+test('a node that hangs while the watchdog is stopped and its peer reboots is recovered if its meter shows that it runs', async () => {
+  const { site, wait, cuts } = await openSite(PAIR_OF_NODES)
+  void new Owner(site, new Chronicle(site)).play([0, 'stop watchdog', '', 4])
+  await wait(0.5)
+  site.act({ kind: 'reboot', host: 'pve2' })
+  await wait(0.5)
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(15, () => cuts().length > 0)
+  expect(cuts()).toEqual(['pve1'])
+})
