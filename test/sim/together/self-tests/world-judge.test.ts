@@ -13,17 +13,19 @@ import { shrink } from '../sites/shrink.ts'
 import { describeStory, drawStory, type Story } from '../sites/story.ts'
 import { countVariants } from '../sites/traits.ts'
 
-/** Does something in the watchdog's name, one minute after the first episode. */
-const misbehave = (work: (site: Site) => void) => (site: Site) =>
-  site.time.after(4 * MINUTE_MS, () => site.atThisMoment(() => work(site)))
+/** Does something in the watchdog's name, by default one minute after the first episode. */
+const misbehave =
+  (work: (site: Site) => void, minute = 4) =>
+  (site: Site) =>
+    site.time.after(minute * MINUTE_MS, () => site.atThisMoment(() => work(site)))
 
-const cycle = (outlet: number) =>
+const cycle = (outlet: number, minute?: number) =>
   misbehave(({ world, strip, observer }) => {
     for (const on of [false, true]) {
       sendRelayCommand(world, strip.outlets[outlet], on)
       observer.inspect()
     }
-  })
+  }, minute)
 
 const send = (change: string) => misbehave((site) => site.sent(change))
 
@@ -127,6 +129,23 @@ test.each([
 ] as const)('the judge finds "%s" if the watchdog misbehaves', async (kind, story, mutate) => {
   expect((await playStory(story, mutate)).findings.map((finding) => finding.kind)).toContain(kind)
 })
+
+test.each([
+  ['a reboot', 'reboot', 'prompt', ['cut against evidence']],
+  ['a shutdown', 'shutdown', 'prompt', ['cut against evidence']],
+  ['a reboot that slow meters have missed', 'reboot', 'slow', []],
+] as const)(
+  'the cut of a swapped outlet after %s is judged by what the meters showed',
+  async (_, kind, meter, kinds) => {
+    const story = {
+      site: { mapping: 'swapped', ...(meter === 'slow' && { meter }) },
+      episodes: [[4.1, kind, 'pve2']],
+    } as const
+    const { findings, cuts } = await playStory(story, cycle(1, kind === 'reboot' ? 11 : 17))
+    expect(cuts).toEqual(['pve3'])
+    expect(findings.map((finding) => finding.kind).filter((each) => each.startsWith('cut'))).toEqual(kinds)
+  },
+)
 
 test.each([
   [

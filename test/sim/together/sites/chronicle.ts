@@ -76,6 +76,8 @@ export class Chronicle {
   readonly resetWhileWedged = new Set<string>()
   /** The nodes whose outlet had just been turned off when another node hung. */
   readonly cutBeforeOtherHang = new Set<string>()
+  /** The nodes whose configured outlets the meters have contradicted. */
+  readonly contradictedOutlets = new Set<string>()
   /** The repairs that the owner had to make during the night. */
   readonly repairs: string[] = []
   /** How many passing faults of the network, the devices and the watchdog's machine are under way. */
@@ -93,9 +95,7 @@ export class Chronicle {
   wasDamagedInPowerFailure = false
   mainsChangedAtMs = 0
   mainsFailedAtMs = 0
-  cephHealthyAtMs = 0
   nasUpAtMs = 0
-  withoutQuorumAtMs = 0
   /** When each node last had quorum. */
   readonly quorateAtMs = new Map<string, number>()
   /** Whether a UPS has reported a low battery in this night. */
@@ -216,8 +216,6 @@ export class Chronicle {
     const cuts = world.cuts.slice(this.#cutCount)
     this.#cutCount = world.cuts.length
     if (world.hosts.some(({ name, state }) => name === NAS.name && state === 'up')) this.nasUpAtMs = world.nowMs
-    if (cluster.cephFault === undefined) this.cephHealthyAtMs = world.nowMs
-    if (!cluster.nodes.some(({ quorate }) => quorate)) this.withoutQuorumAtMs = world.nowMs
     for (const { name, quorate } of cluster.nodes) if (quorate) this.quorateAtMs.set(name, world.nowMs)
     this.wasBatteryLow ||= !world.mainsOn && world.upses.some((ups) => readUps(world, ups).status.includes('LB'))
     this.wasUpsdSilentOnBattery ||= !world.mainsOn && world.upses.some(({ fault }) => fault === 'silent')

@@ -7,8 +7,6 @@ import type { Circumstance } from './findings.ts'
 import { type SiteSpec, traitsOf } from './traits.ts'
 
 const FIRST_ROUND_MS = 10_000
-/** One poll of Ceph and one round of probes. */
-const CEPH_NOTICE_MS = 90_000
 const BOOT_GRACE_MS = 600_000
 const LONG_BEFORE_MS = 600_000
 /** A blackout this soon after a host fell silent can explain that silence. */
@@ -56,10 +54,6 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'clock not yet set': watchdogs.some(({ machine }) => machine.wallClockOffsetMs < 0),
     'standby close to running power':
       spec.watts === '6.5 and 9' && spec.outlets === undefined && subjectNode?.host.state === 'standby',
-    'Ceph failed just before it':
-      cluster.cephFault !== undefined &&
-      absence !== undefined &&
-      absence.atMs - chronicle.cephHealthyAtMs < CEPH_NOTICE_MS,
     'no outlets': spec.outlets === 'none',
     'router on another node': spec.router === 'guest' && (spec.on?.router ?? 'pve1') !== subject,
     'single node': cluster.nodes.length === 1,
@@ -68,6 +62,7 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'other node failed': others.some((node) => hasFailed(site, chronicle, node)),
     'rebooted by an update': chronicle.rebootedByUpdate.has(subject),
     'cables swapped': spec.mapping === 'swapped',
+    'meters showed the swap': chronicle.contradictedOutlets.size > 0,
     'mistaken for a node that was shut down':
       intendedAbsence?.by === 'owner' && intendedAbsence.isShutdown === true && !intendedAbsence.hadFailed,
     'Ceph error': cluster.cephFault !== undefined,
@@ -87,13 +82,11 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       const leftAtMs = Math.min(other.atMs, chronicle.quorateAtMs.get(node.name) ?? other.atMs)
       return absence.atMs - leftAtMs > LONG_BEFORE_MS
     }),
-    'quorum lost since it failed': absence?.by === 'fault' && chronicle.withoutQuorumAtMs > absence.atMs,
     'went down unwatched': absence?.isUnwatched === true,
     'only its peers saw it leave': chronicle.hasLeftUnannounced(subjectNode) && others.some(({ running }) => running),
     'other nodes are off': others.length > 0 && others.every(({ host }) => ['standby', 'off'].includes(host.state)),
     'mistaken for a node of the plan':
       intended !== undefined && intended !== subjectNode && chronicle.isLeftToPlan(intended),
-    'watchdog in a guest under HA fencing': ownNode !== undefined && spec.ha === 'yes',
     'started ahead of the plan, without a meter':
       spec.outlets === 'unmetered' && chronicle.startedAheadOfPlan.has(subject),
     'switch just back': !network.isSwitchDown && site.time.nowMs - network.switchChangedAtMs < 60_000,

@@ -100,6 +100,8 @@ export class CutRules {
     if (chronicle.isResumeDue && watchdogs.length === 1)
       return ['cut while held', 'after the state was lost, and before the owner had run `resume`']
     if (watchdog.isDiskFull && watchdogs.length === 1) return ['cut blindly', 'while the state could not be saved']
+    if (chronicle.contradictedOutlets.has(node.name))
+      return ['cut against evidence', 'through an outlet that the meters had contradicted']
     if (this.#hasLasted('no etcd')) return ['cut blindly', 'by an instance that could not know that it leads']
     if (node.host.supplies.some(({ strip }) => strip.deviceId !== strip.name))
       return ['cut blindly', 'through a device that is not the one on record']

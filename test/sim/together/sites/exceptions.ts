@@ -63,6 +63,8 @@ export const EXCEPTIONS: readonly Exception[] = [
     applies: (finding) =>
       finding.circumstances.includes('cables swapped') &&
       MISMAPPED.includes(finding.kind) &&
+      // Once the meters have shown the swap, the node must be left alone, and nothing else is excused.
+      (finding.kind === 'not recovered' || !finding.circumstances.includes('meters showed the swap')) &&
       !is(finding, 'cut while healthy', 'mistaken for a node that was shut down'),
   },
   {

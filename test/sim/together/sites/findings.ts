@@ -7,6 +7,7 @@ export const RULES = {
   'cut while held': 1,
   'cut itself': 1,
   'cut again': 1,
+  'cut against evidence': 1,
   'cut blindly': 1,
   'cut too early': 1,
   'started against its owner': 1,
@@ -81,12 +82,12 @@ export type Circumstance =
   | 'watchdog just started'
   | 'clock not yet set'
   | 'standby close to running power'
-  | 'Ceph failed just before it'
   | 'router on another node'
   | 'no quorum'
   | 'other node failed'
   | 'rebooted by an update'
   | 'cables swapped'
+  | 'meters showed the swap'
   | 'mistaken for a node that was shut down'
   | 'router down'
   | 'router stopped on a running node'
@@ -99,12 +100,10 @@ export type Circumstance =
   | 'boot never measured'
   | 'reset by HA while wedged'
   | 'other node failed long before it'
-  | 'quorum lost since it failed'
   | 'went down unwatched'
   | 'only its peers saw it leave'
   | 'other nodes are off'
   | 'mistaken for a node of the plan'
-  | 'watchdog in a guest under HA fencing'
   | 'upsd lost on battery'
   | 'upsd silent on battery'
   | 'stopped while upsd was still silent'

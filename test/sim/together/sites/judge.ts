@@ -9,6 +9,7 @@ import type { Finding, Report } from './findings.ts'
 import { checkGuestStarts, checkHarmfulStarts } from './guest-rules.ts'
 import { LastMessageRules } from './last-message-rules.ts'
 import { MessageRules } from './message-rules.ts'
+import { OutletEvidence } from './outlet-evidence.ts'
 import { PowerRules } from './power-rules.ts'
 import { PredictionRules } from './prediction-rules.ts'
 import { listBreaches } from './promises/breaches.ts'
@@ -35,6 +36,7 @@ export class WorldJudge implements Observer {
   readonly #spec: SiteSpec
   readonly #chronicle: Chronicle
   readonly #cuts: CutRules
+  readonly #outlets: OutletEvidence
   readonly #power: PowerRules
   readonly #messages: MessageRules
   readonly #predictions: PredictionRules
@@ -49,6 +51,7 @@ export class WorldJudge implements Observer {
     this.#spec = spec
     this.#chronicle = chronicle
     this.#cuts = new CutRules(site, spec, chronicle, this.report)
+    this.#outlets = new OutletEvidence(site, spec, chronicle)
     this.#power = new PowerRules(site, spec, chronicle, this.report, upsd)
     this.#messages = new MessageRules(site, spec, chronicle, this.report, audience)
     this.#predictions = new PredictionRules(site, spec, chronicle, this.report, audience)
@@ -102,6 +105,7 @@ export class WorldJudge implements Observer {
       if (cut.by === 'battery') this.#power.checkEmptyBattery(cut)
     })
     checkHarmfulStarts({ cluster: this.#site.cluster, chronicle: this.#chronicle }, this.report)
+    this.#outlets.inspect()
     this.#cuts.inspect()
     this.#power.inspect()
     this.#messages.inspect()
