@@ -28,6 +28,6 @@ export function watchAbortedCut(draft: Draft, host: HostPolicy): void {
       isReached(addMs(cutAt, -intervalMs), lastLifeAt),
   )
   if (other === undefined) return
-  const sentence = `${other.host} stopped responding when the outlet of ${host.name} was turned off. ${host.name} did not come back.`
+  const sentence = `${other.host} fell silent when ${host.name} was cut.`
   draft.updateHostRecord(host.name, { mappingDoubt: sentence })
 }

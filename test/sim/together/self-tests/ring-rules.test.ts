@@ -81,6 +81,18 @@ describe('a ring is due', () => {
     expect((await bench.pass(2)).includes('not rung: wiki')).toBe(isMissed)
   })
 
+  test.each([true, false])(
+    'an earlier ring does not cover a node whose outlet is contradicted: %s',
+    async (isMissed) => {
+      const { chronicle, act, post, pass } = openBench()
+      if (isMissed) chronicle.contradictedOutlets.add('pve3')
+      post()
+      await pass(1)
+      act('fault', { kind: 'hang', host: 'pve3' })
+      expect((await pass(21)).includes('not rung: pve3')).toBe(isMissed)
+    },
+  )
+
   test('a ring about another guest does not count', async () => {
     const { act, post, pass } = openBench()
     act('fault', STOP_WIKI)

@@ -1264,4 +1264,46 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [3, 'blackout', '', 7],
     ],
   },
+  'a hung node on a swapped cable rings, and its neighbour is not cut, if a reboot has shown the swap': {
+    broke: 'cut against evidence',
+    site: { mapping: 'swapped' },
+    episodes: [
+      [4.1, 'reboot', 'pve2'],
+      [9, 'hang', 'pve3'],
+    ],
+  },
+  'the plan does not cycle a swapped outlet if its shutdown has shown the swap': {
+    broke: 'storage stopped',
+    site: {
+      storage: 'ceph 3/2',
+      router: 'guest',
+      upses: 'one',
+      mapping: 'swapped',
+      timing: 'clock',
+      on: { router: 'pve2' },
+    },
+    episodes: [[0.005, 'blackout', '', 7]],
+  },
+  'a swapped outlet is not cut again if its first cut ended before the neighbour was missed': {
+    broke: 'cut again',
+    site: { ha: 'yes', watchdog: 'guest', mapping: 'swapped' },
+    episodes: [[0, 'hang', 'pve2']],
+  },
+  'a node is not cut if Ceph was full first, although it was not polled before the node’s last reply': {
+    broke: 'cut too early',
+    site: { storage: 'ceph 3/2' },
+    episodes: [
+      [0.95, 'ceph fails'],
+      [1.8, 'hang', 'pve1'],
+    ],
+  },
+  'a loss of quorum does not make the watchdog forget that Ceph was full before a node failed': {
+    broke: 'cut too early',
+    site: { storage: 'ceph 3/2' },
+    episodes: [
+      [0.2, 'ceph fails'],
+      [2, 'hang', 'pve2'],
+      [18.3, 'hang', 'pve3'],
+    ],
+  },
 }

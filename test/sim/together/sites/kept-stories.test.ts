@@ -27,6 +27,7 @@ const LONG_RINGS: Readonly<Record<string, number>> = {
   'an update does not reboot a node that a Ceph pool needs': 100,
   'a late message does not ask the owner to restart a host that is already booting': 130,
   'a new leader repeats what a stopped update needs from the owner': 85,
+  'a swapped outlet is not cut again if its first cut ended before the neighbour was missed': 95,
   'a spare that hangs during packet loss is reported, although its hub cannot rule out a blackout': 90,
   'after a ring for its node, a post names a guest that HA has given up on while its NAS is off': 95,
 }

@@ -138,10 +138,13 @@ export class RingRules {
   }
 
   #hasRung(subject: Subject, { sinceMs }: Outage): boolean {
+    // A ring about the outlet, or any other earlier one, does not say that its node has now failed and is left alone.
+    const isLeftAlone =
+      this.#chronicle.contradictedOutlets.has(subject.name) && this.#chronicle.absenceOf(subject)?.by === 'fault'
     return CHANNELS.every((channel) => {
       const arrivals = this.#audience.on(channel)
       const rings = arrivals.filter((arrival) => isRing(arrival) && !this.#isAboutOthers(arrival, subject))
-      return rings.some((ring) => ring.atMs >= sinceMs || isUnresolved(ring, arrivals))
+      return rings.some((ring) => ring.atMs >= sinceMs || (!isLeftAlone && isUnresolved(ring, arrivals)))
     })
   }
 
