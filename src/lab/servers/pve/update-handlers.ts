@@ -1,4 +1,5 @@
 import { X509Certificate } from 'node:crypto'
+import { KERNEL_PACKAGE } from '../../world/package-system.ts'
 import { LAB_CERTIFICATE } from '../certificate.ts'
 import type { RouteHandler } from './api-call.ts'
 
@@ -24,6 +25,7 @@ const INSTALLED_PACKAGES = [
   'libknet1',
   'pve-ha-manager',
   'pve-cluster',
+  KERNEL_PACKAGE,
 ] as const
 
 /**
