@@ -7,7 +7,7 @@ import { requestGuestStart } from '../../../../src/lab/world/cluster/guests.ts'
 import { findGuest, sendRelayCommand } from '../../../../src/lab/world/index.ts'
 import type { Notifier } from '../../../../src/ports/notifier.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
-import { EXCEPTIONS } from '../sites/exceptions.ts'
+import { EXCEPTIONS, findException } from '../sites/exceptions.ts'
 import { playStory } from '../sites/night.ts'
 import { shrink } from '../sites/shrink.ts'
 import { describeStory, drawStory, type Story } from '../sites/story.ts'
@@ -232,6 +232,14 @@ test.each(EXCEPTIONS.filter((exception) => 'manual' in exception))(
     expect(text.replaceAll(/\s+/g, ' ')).toContain(words)
   },
 )
+
+test.each([
+  [['reset by hand'], true],
+  [['reset by hand', 'meter knows this boot'], false],
+])('a cut in a boot with the circumstances %o is excused: %s', (circumstances, isExcused) => {
+  const exception = findException({ kind: 'cut while booting', subject: 'pve1', circumstances }, [])
+  expect(exception !== undefined).toBe(isExcused)
+})
 
 test('the first 300 seeds draw every variant of every trait', () => {
   const counts = countVariants(Array.from({ length: 300 }, (_, index) => drawStory(index + 1).site))

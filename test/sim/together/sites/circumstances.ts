@@ -7,6 +7,8 @@ import type { Circumstance } from './findings.ts'
 import { type SiteSpec, traitsOf } from './traits.ts'
 
 const FIRST_ROUND_MS = 10_000
+/** A boot that takes longer outlasts the three checks. */
+const SLOW_BOOT_MS = 105_000
 const BOOT_GRACE_MS = 600_000
 const LONG_BEFORE_MS = 600_000
 /** A blackout this soon after a host fell silent can explain that silence. */
@@ -97,6 +99,10 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'upsd down before the power failure':
       !world.mainsOn && chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.isOnBattery === false,
     'reset by hand': chronicle.resetInMorning.has(subject),
+    'meter knows this boot':
+      chronicle.boots.isMeasured(subject) &&
+      (spec.outlets ?? spec.meter ?? spec.mapping) === undefined &&
+      Number(traitsOf(spec).bootSeconds) * 1000 > SLOW_BOOT_MS,
     'upsd lost on battery': chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.isOnBattery === true,
     'upsd silent on battery': chronicle.wasUpsdSilentOnBattery,
     'stopped while upsd was still silent': guestAbsence?.isMainsUnknown === true,

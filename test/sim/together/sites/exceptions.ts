@@ -1,4 +1,4 @@
-import { type Finding, is } from './findings.ts'
+import { type Finding, is, RULES } from './findings.ts'
 
 /** Why a finding is no fault of the watchdog. It needs exactly one of these sources. */
 type Source =
@@ -7,7 +7,12 @@ type Source =
   /** A warning about the subject of the finding, which the owner has read before the night began. */
   | { warning(finding: Finding): RegExp }
 
-export type Exception = Source & { readonly name: string; applies(finding: Finding): boolean }
+export type Exception = Source & {
+  readonly name: string
+  /** Why nothing that the watchdog can observe would have told it. Without this, no wrong cut or start is excused. */
+  readonly unobservable?: string
+  applies(finding: Finding): boolean
+}
 
 export const EXCEPTIONS: readonly Exception[] = [
   {
@@ -59,6 +64,7 @@ export const EXCEPTIONS: readonly Exception[] = [
   },
   {
     name: 'the first cut of an outlet that was listed as not verified',
+    unobservable: 'Until meters have shown a reboot, only a cut shows where a cable goes.',
     warning: ({ subject }) => new RegExp(`The outlets? of [^.]*\\b(?:${subject}|more)\\b[^.]* not been verified`),
     applies: (finding) =>
       finding.circumstances.includes('cables swapped') &&
@@ -97,14 +103,18 @@ export const EXCEPTIONS: readonly Exception[] = [
   },
   {
     name: 'the owner restarted a failed node, which had not replied yet',
+    unobservable: 'The owner resets it between two readings of its meter, and a boot is as silent as a hang.',
     manual: [
       'power-cycling-details.md',
       'A hung host that you restart can therefore be power-cycled before its first ping.',
     ],
-    applies: (finding) => is(finding, 'cut while booting', 'reset by hand'),
+    applies: (finding) =>
+      is(finding, 'cut while booting', 'reset by hand') && !finding.circumstances.includes('meter knows this boot'),
   },
   {
     name: 'the path to a single node with the only reference target failed',
+    unobservable:
+      'Everything that could vouch for the node is behind the same path, and its meter shows a load as in a hang.',
     manual: ['dependencies.md', 'a broken path to it cannot be told from a hang, and the host is power-cycled'],
     applies: (finding) =>
       is(finding, 'cut while healthy', 'single node', 'router is a guest', 'only its power devices in reach'),
@@ -134,5 +144,6 @@ const MISMAPPED: readonly Finding['kind'][] = ['cut while healthy', 'fenced itse
 export function findException(finding: Finding, warnings: readonly string[]): Exception | undefined {
   const isStated = (exception: Exception) =>
     'manual' in exception || warnings.some((warning) => exception.warning(finding).test(warning))
-  return EXCEPTIONS.find((exception) => exception.applies(finding) && isStated(exception))
+  const mayExcuse = ({ unobservable }: Exception) => RULES[finding.kind] !== 1 || unobservable !== undefined
+  return EXCEPTIONS.find((exception) => exception.applies(finding) && isStated(exception) && mayExcuse(exception))
 }

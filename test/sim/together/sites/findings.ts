@@ -94,6 +94,7 @@ export type Circumstance =
   | 'no way to tell'
   | 'own guest without quorum'
   | 'reset by hand'
+  | 'meter knows this boot'
   | 'started ahead of the plan, without a meter'
   | 'card dead'
   | 'rebooting after a panic'
