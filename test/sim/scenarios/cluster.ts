@@ -149,6 +149,8 @@ const of = (...hosts: string[]) => ({ nodes: hosts.map((host) => ({ host })) })
 function aloneAndHung(under: Under): void {
   const sim = three(under, { ...QUIET, ...of('pve1'), standalone: true })
   sim.applyAction({ kind: 'hang', host: 'pve1' })
+  // Without a missed check, the next process could not tell this hang from a shutdown.
+  sim.runFor(0.75 * MINUTE)
   sim.crash()
   sim.runFor(MINUTE)
   sim.start()
