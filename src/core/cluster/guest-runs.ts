@@ -98,7 +98,10 @@ function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: St
       return guest.type === 'lxc'
         ? { ...history, backupStopS: run.backupStopS ?? getNodeTimes(model, node).nowS }
         : history
-    return { ...history, stoppedMs: run.stoppedMs ?? nowMs, stop: explainStop(guest, history, evidence) }
+    const stop = explainStop(guest, history, evidence)
+    // A guest that its owner starts can fail before it is ever seen running.
+    const hasFailedSinceStart = run.stop?.cause === 'person' && (stop.cause === 'unknown' || stop.cause === 'oom')
+    return { ...history, stoppedMs: hasFailedSinceStart ? nowMs : (run.stoppedMs ?? nowMs), stop }
   }
   const hasIoError = guest.frozen === 'io-error'
   // A paused VM passes through other states during a snapshot.

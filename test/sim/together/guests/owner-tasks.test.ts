@@ -44,3 +44,24 @@ test('a pause by the owner does not explain the next one, once the VM has run ag
   await night.wait(3)
   expect(night.messages()).toContain('no Proxmox task appears to have paused it')
 })
+
+test.each(['guest-stop', 'guest-oom'])(
+  'a guest that its owner has stopped and started is not called stopped by them after an unseen %s in that boot',
+  async (kind) => {
+    const night = await open(LONE, { guests: {} })
+    night.addTask({ type: 'qmshutdown', id: '101' })
+    night.act('guest-stop', { guest: 'postgres' })
+    await night.wait(8)
+    const earlier = night.messages()
+    expect(earlier).toContain('was stopped by root@pam')
+    night.addTask({ type: 'qmstart', id: '101' })
+    night.startForBackup('postgres')
+    await night.wait(0.02)
+    night.act(kind, { guest: 'postgres' })
+    await night.wait(20)
+    const later = night.messages().slice(earlier.length)
+    expect(later).toContain('CRITICAL')
+    expect(later).not.toMatch(/stopped by root|on purpose/)
+    expect(night.countRings()).toBe(1)
+  },
+)
