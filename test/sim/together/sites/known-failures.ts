@@ -227,11 +227,11 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       is(finding, 'untrue', 'no quorum', 'other node failed') && finding.sentence.includes('was not immovable'),
   },
   {
-    title: 'the node of upsd is cut on battery if it was stuck in its boot when the power failed',
+    title: 'the node of upsd is cut on battery if it had hung before the power failed',
     story: {
       site: { upses: 'two', upsd: 'node' },
       episodes: [
-        [0.236, 'fsck', 'pve1', 25],
+        [0.236, 'hang', 'pve1'],
         [3.698, 'blackout', '', 25],
       ],
     },
