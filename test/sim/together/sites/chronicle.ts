@@ -96,6 +96,8 @@ export class Chronicle {
   mainsChangedAtMs = 0
   mainsFailedAtMs = 0
   nasUpAtMs = 0
+  /** When no node last had its address. */
+  withoutAddressAtMs = Number.NEGATIVE_INFINITY
   /** When each node last had quorum. */
   readonly quorateAtMs = new Map<string, number>()
   /** Whether a UPS has reported a low battery in this night. */
@@ -216,6 +218,8 @@ export class Chronicle {
     const cuts = world.cuts.slice(this.#cutCount)
     this.#cutCount = world.cuts.length
     if (world.hosts.some(({ name, state }) => name === NAS.name && state === 'up')) this.nasUpAtMs = world.nowMs
+    const { lostAddresses } = this.#site.network
+    if (cluster.nodes.every(({ address }) => lostAddresses.has(address))) this.withoutAddressAtMs = world.nowMs
     for (const { name, quorate } of cluster.nodes) if (quorate) this.quorateAtMs.set(name, world.nowMs)
     this.wasBatteryLow ||= !world.mainsOn && world.upses.some((ups) => readUps(world, ups).status.includes('LB'))
     this.wasUpsdSilentOnBattery ||= !world.mainsOn && world.upses.some(({ fault }) => fault === 'silent')

@@ -112,6 +112,7 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       chronicle.stoppedGuests.get(subjectGuest)?.isThroughProxmox === false,
     'upsd shut down by its owner': chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.by === 'owner',
     'only its power devices in reach': network.isSwitchDown,
+    'no node had its address lately': site.time.nowMs - chronicle.withoutAddressAtMs < LONG_BEFORE_MS,
     'nothing else to fall silent': spec.upses === undefined || spec.upsd !== undefined,
     'several subnets': spec.subnets !== undefined,
     'firmware stays off':

@@ -117,7 +117,8 @@ export const EXCEPTIONS: readonly Exception[] = [
       'Everything that could vouch for the node is behind the same path, and its meter shows a load as in a hang.',
     manual: ['dependencies.md', 'a broken path to it cannot be told from a hang, and the host is power-cycled'],
     applies: (finding) =>
-      is(finding, 'cut while healthy', 'single node', 'router is a guest', 'only its power devices in reach'),
+      is(finding, 'cut while healthy', 'single node', 'router is a guest', 'only its power devices in reach') &&
+      finding.circumstances.includes('nothing else to fall silent'),
   },
   {
     name: 'only its peers saw the node leave, so it may have been shut down',

@@ -113,6 +113,7 @@ export type Circumstance =
   | 'upsd shut down by its owner'
   | 'only its power devices in reach'
   | 'nothing else to fall silent'
+  | 'no node had its address lately'
   | 'switch just back'
   | 'several subnets'
   | 'single node'

@@ -312,4 +312,16 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     story: drawStory(40039),
     matches: (finding) => is(finding, 'untrue', 'clock not yet set') && finding.sentence.includes('gives an end time'),
   },
+  {
+    title: 'an application that dies while its single node has no address is reported only once the node is back',
+    story: {
+      site: { nodes: '1', application: { guest: 'postgres', restart: false } },
+      episodes: [
+        [0.1, 'address changed', 'pve1', 25],
+        [2, 'application dies', 'postgres'],
+      ],
+    },
+    matches: (finding) =>
+      is(finding, 'not reported', 'no node had its address lately') && finding.subject.startsWith('the application of'),
+  },
 ]
