@@ -99,10 +99,23 @@ function recordBoot(draft: Draft, host: HostPolicy, { after, watts }: TimedBoot,
   if (mayBeAtConsole && knownMs !== undefined && isFarLongerBoot(state, tookMs, knownMs)) return
   // Only a meter can show that the host was not off in between.
   if (after === 'unclear-stop' && watts === undefined) return
-  const earlier = state.learnedTimes[key]?.tookMs.filter((bootMs) => !isFarLongerBoot(state, bootMs, tookMs)) ?? []
+  const earlier = listBootsNotHeldUp(state, key, tookMs)
   draft.put('learnedTimes', key, { key, tookMs: [...earlier, Math.round(tookMs)].slice(-MAX_BOOTS) })
+  if (after === 'power-on') forgetHeldUpReboots(draft, host, tookMs)
   const draw = getLearnedDraw(state, host)
   if (draw !== undefined) draft.updateHostRecord(host.name, { draw: { ...draw, bootWatts: watts } })
+}
+
+function listBootsNotHeldUp(state: State, key: string, latestMs: number): number[] {
+  return state.learnedTimes[key]?.tookMs.filter((bootMs) => !isFarLongerBoot(state, bootMs, latestMs)) ?? []
+}
+
+/** A reboot skips part of the self-test, so one that far outlasted a boot from power-on was held up. */
+function forgetHeldUpReboots(draft: Draft, { name }: HostPolicy, coldMs: number): void {
+  const key = rebootDurationKey(name)
+  const tookMs = listBootsNotHeldUp(draft.state, key, coldMs)
+  if (tookMs.length < (draft.state.learnedTimes[key]?.tookMs.length ?? 0))
+    draft.put('learnedTimes', key, { key, tookMs })
 }
 
 /** Only the first sign counts until the host is up again, so that a boot loop is still recovered. */

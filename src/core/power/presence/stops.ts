@@ -41,7 +41,7 @@ export function getRebootDeadline(state: State, host: HostPolicy, stop: HostStop
 
 /**
  * Returns the time until which a silent host may be writing its firmware, after a reboot that the watchdog did not order.
- * A host whose kernel has replied again has left its firmware.
+ * A host whose kernel has replied again, or whose guest replies, has left its firmware.
  */
 export function findFirmwareDeadline(
   state: State,
@@ -50,8 +50,9 @@ export function findFirmwareDeadline(
   now: Instant,
 ): Instant | undefined {
   if (stop?.kind !== 'rebooting' || stop.by !== 'owner' || stop.hasRejoined) return undefined
-  const { failures = 0, kernelBackAt } = state.liveHosts[name] ?? {}
-  if (failures === 0 || (kernelBackAt !== undefined && isReached(stop.at, kernelBackAt))) return undefined
+  const { failures = 0, kernelBackAt, guestReply } = state.liveHosts[name] ?? {}
+  const isKernelBack = kernelBackAt !== undefined && isReached(stop.at, kernelBackAt)
+  if (failures === 0 || isKernelBack || guestReply !== undefined) return undefined
   const remainingMs = FIRMWARE_UPDATE_MS - getTimeAwayMs(state, stop, now)
   return remainingMs > 0 ? addMs(now, remainingMs) : undefined
 }

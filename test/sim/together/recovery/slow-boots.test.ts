@@ -165,6 +165,18 @@ deepTest('a stay in the firmware setup is not kept as a boot', async () => {
   expect(night.bootMinutes()).toBe(1)
 })
 
+test('a stay in the firmware setup in the first reboot delays no cut once a power cycle has shown a quick boot', async () => {
+  const night = await openSlow()
+  await night.reboot(7)
+  Object.assign(night.host, { bootMs: MINUTE, kernelBootMs: MINUTE - 20_000 })
+  night.act('hang')
+  await night.comeBack()
+  expect(night.bootMinutes()).toBe(1)
+  await night.wait(10)
+  night.act('hang')
+  expect(await night.wait(2, () => night.cuts().length > 1)).toBe(true)
+})
+
 deepTest.each<SiteSpec>([
   LONE,
   { ...LONE, outlets: 'unmetered' },

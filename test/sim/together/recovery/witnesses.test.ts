@@ -173,6 +173,16 @@ test('a node that its owner reboots into another address is not cut', async () =
   expect(rig.cuts()).toEqual([])
 })
 
+test('`onWedged: cycle` does not wait for a firmware update once a guest has responded after the reboot', async () => {
+  const rig = await open({ onWedged: 'cycle' })
+  rig.site.act({ kind: 'reboot', host: 'pve1' })
+  await rig.wait(5, () => rig.stateOf('pve1') === 'booting')
+  rig.loseAddress()
+  await rig.wait(11, () => rig.cuts().length > 0)
+  expect(rig.cuts()).toEqual(['pve1'])
+  expect(rig.texts()).not.toContain('firmware')
+})
+
 test('a node that restores its address by itself does not ring, and one that fails to does', async () => {
   const rig = await open({ rescue: 'installed' })
   rig.loseAddress()
