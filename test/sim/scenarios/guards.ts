@@ -90,10 +90,10 @@ const viewScenarios: readonly Scenario[] = [
   byView('storage-hold: a storage is down', 'storage-hold', () => ({ storageTrouble: 'Ceph is not clean.' })),
   byView('task-running: a task must not be cut', 'task-running', () => ({ tasks: { pve1: 'A backup runs.' } })),
   {
-    name: 'rebooting: a clean reboot holds recovery for a boot grace, even if the cluster no longer reports it',
+    name: 'rebooting: a clean reboot holds recovery for an hour, even if the cluster no longer reports it',
     run: (under) => {
       const sim = afterForgottenStop(under, 'rebooting')
-      demandHeld(sim, 'pve1', 0, 'rebooting', 5 * MINUTE)
+      demandHeld(sim, 'pve1', 0, 'rebooting', 55 * MINUTE)
       demandCut(sim, 0, 'the reboot has had its time', 6 * MINUTE)
     },
   },
