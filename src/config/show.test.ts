@@ -23,5 +23,28 @@ ${POWER_STRIP_YAML}hosts:
   expect(shown).toContain('bootGrace: 10m # default: offHold, and at least 10m')
   expect(shown).not.toContain('hunter2')
   // The output spells the defaults out, so it leaves no repair to be offered, and needs no variable.
-  expect(load(shown).configuration).toEqual({ ...loaded.configuration, undecidedRepairs: [], variables: undefined })
+  const { alerting } = loaded.configuration
+  expect(load(shown).configuration).toEqual({
+    ...loaded.configuration,
+    alerting: { ...alerting, alerts: { ...alerting.alerts, ring: 'when-needed' } },
+    undecidedRepairs: [],
+    variables: undefined,
+  })
+})
+
+const show = (text: string) => {
+  const loaded = load(`hosts: [{ name: a, address: 10.0.0.1 }]\n${text}`)
+  return showConfiguration(loaded.configuration, loaded.rawConfiguration, TEST_REGISTRIES)
+}
+
+it('config show says when the phone rings, also if the file does not', () => {
+  expect(show('')).toContain('ring: when-needed # default')
+  expect(show('alerts: { ring: critical }')).toMatch(/ring: critical$/m)
+})
+
+it('config show says that the watchdog’s host stays up, unless the file has stages or says otherwise', () => {
+  const ups = 'ups:\n  units: [{ name: rack, server: 10.0.0.9 }]\n  hosts: [{ host: a, units: [rack] }]\n'
+  expect(show(ups)).toContain('stayUp: true # default without stages')
+  expect(show(`${ups}  stayUp: false`)).toMatch(/stayUp: false$/m)
+  expect(show(`${ups}  stages: [{ name: all, after: 5m, hosts: [a] }]`)).not.toContain('stayUp')
 })

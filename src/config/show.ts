@@ -125,10 +125,10 @@ function hasEmptyDefault(schema: JsonSchema): boolean {
   return isRecord(schema.default) && Object.keys(schema.default).length === 0 && schema.properties === undefined
 }
 
-/** Adds the defaults that depend on other settings. The schema cannot express such defaults. */
+/** Adds the defaults that the schema does not have, such as those that depend on other settings. */
 function addComputedDefaults(
   data: Record<string, unknown>,
-  { recovery, stateDirectory, pair, http }: Configuration,
+  { recovery, stateDirectory, pair, http, alerting, ups }: Configuration,
   remarks: { path: Path; annotation: string }[],
 ): void {
   const section = data.recovery as Record<string, unknown>
@@ -139,6 +139,15 @@ function addComputedDefaults(
     const annotation =
       key === 'bootGrace' ? 'default: offHold, and at least 10m' : 'default: interval multiplied by failureThreshold'
     remarks.push({ path: ['recovery', key], annotation })
+  }
+  if (alerting.alerts.ring === undefined && isRecord(data.alerts)) {
+    data.alerts.ring = 'when-needed'
+    remarks.push({ path: ['alerts', 'ring'], annotation: 'default' })
+  }
+  // With written stages, `false` is not filled in, because it would accept the risk that the site stays off.
+  if (ups?.staysUpByDefault && isRecord(data.ups)) {
+    data.ups.stayUp = true
+    remarks.push({ path: ['ups', 'stayUp'], annotation: 'default without stages' })
   }
   // Paths are made absolute, because the output may be saved in a different directory than the original file.
   data.stateDirectory = stateDirectory
