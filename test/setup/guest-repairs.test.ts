@@ -39,6 +39,7 @@ test.for([
   const site = await open()
   const { output } = await answerFirstSetup(site, ENTER)
   expect(output).toMatch(/VM.PowerMgmt on \/vms.*Sys.Console on \/.*powerful.*\? What should the watchdog do/s)
+  expect(output).toMatch(/if they crash.*Sys.Modify on \/nodes.*network.*\? What should the watchdog do/s)
   expect(site.written().guests).toEqual({ restart: true, recover: false })
   expect(site.written().recovery.startFailedServices).toBe(true)
   const both = ['guest-restart', 'ha-errors']

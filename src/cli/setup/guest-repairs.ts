@@ -36,7 +36,10 @@ export function chooseGuestRepairs(session: SetupSession, hadCluster: boolean): 
         )
         dialogue.print('plain', await describePrivileges(session))
         if (coversServices)
-          dialogue.print('plain', 'It can also start Proxmox’s own services, such as pvestatd, if they crash.')
+          dialogue.print(
+            'plain',
+            'It can also start Proxmox’s own services, such as pvestatd, if they crash. For that, the token gets Sys.Modify on /nodes, which also allows changing a node’s network, firewall and certificates.',
+          )
       },
       record(isAccepted) {
         draft.set(RESTART_PATH, isAccepted)
