@@ -60,7 +60,7 @@ function tokenFindings({ cluster, features: configured, permissions, model }: Au
   }
   if (excessPrivileges.length > 0) {
     const sentence = `The token for ${owner} has more privileges than it needs: ${formatShortList(excessPrivileges, 6)}.`
-    const remedy = `Create a new token with the commands printed by ${roleCommand}.`
+    const remedy = `Run proxmox-watchdog setup proxmox --revoke-privileges. If they remain, create a new token with the commands printed by ${roleCommand}.`
     found.push(createRisk('token-too-strong', sentence, { ...scope, remedy }))
   }
   return found
