@@ -84,6 +84,7 @@ test.each([
   ['http://HOST/proxmox', { yes: true }, []],
   ['http://HOST/proxmox', {}, undefined],
   ['http://HOST', { yes: true }, undefined],
+  ['http://anna@HOST/proxmox', { yes: true }, undefined],
   ['ntfy://HOST/proxmox?scheme=http', { yes: true }, undefined],
 ])('a script that passes %s with %j is refused, and told how to make a topic', async (url, options, script) => {
   const { site, toOptions, listTopics } = await openSite()
@@ -109,4 +110,12 @@ test('a script that passes the topic of a configured channel again keeps working
   writeFileSync(site.file, `${CONFIG}channels: ${JSON.stringify([channel])}\n`)
   const { exit } = await site.setup('notifications', { ...toOptions('http://HOST/proxmox'), yes: true })
   expect([exit, listTopics()]).toEqual(['ok', ['proxmox']])
+})
+
+test('a topic that is configured on another server is refused', async () => {
+  const { site, toOptions, listTopics } = await openSite()
+  const channel = { name: 'ntfy', type: 'ntfy', server: 'http://127.0.0.1:1', topic: 'proxmox' }
+  writeFileSync(site.file, `${CONFIG}channels: ${JSON.stringify([channel])}\n`)
+  const { exit } = await site.setup('notifications', { ...toOptions('http://HOST/proxmox'), yes: true })
+  expect([exit, listTopics()]).toEqual(['usage', []])
 })

@@ -32,6 +32,8 @@ export class SetupSite {
   environment: SetupEnvironment = { machine: {}, networks: [] }
   /** The choices of each question with one answer that the last run has asked. */
   selections: readonly (readonly Choice[])[] = []
+  /** The environment variables that `setup` sees. */
+  variables: Record<string, string> = {}
 
   private constructor(lab: Lab, network: string) {
     this.lab = lab
@@ -148,7 +150,7 @@ export class SetupSite {
       print: (_, text) => print(text),
     }
     const terminal = { ...NULL_CLI.terminal, out: print, raw: print, err: print }
-    const cli = { ...NULL_CLI, env: {}, terminal, globalOptions: () => ({ config: this.file }) }
+    const cli = { ...NULL_CLI, env: this.variables, terminal, globalOptions: () => ({ config: this.file }) }
     const exit = await runSetup(cli, step, options, script && prompts, this.environment)
     if (left.length > 0) throw new Error(`"${left[0]?.[0]}" was not asked:\n${output}`)
     return { exit, output }

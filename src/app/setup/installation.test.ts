@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -45,4 +45,14 @@ test('a secret that this run has added, or that the configuration has, is not st
   expect(run.addFile('url', 'secret')).toBe(path)
   run.commit(referTo(path))
   expect(startRun().addFile('url', 'secret')).toBe(path)
+})
+
+test('an abandoned run keeps its secrets if it cannot read which ones the configuration needs', () => {
+  const { file, startRun } = openFolder()
+  const run = startRun()
+  const path = run.addFile('url', 'secret')
+  rmSync(file)
+  mkdirSync(file)
+  run.discard()
+  expect(existsSync(path)).toBe(true)
 })
