@@ -1,4 +1,5 @@
 import type { State } from '../state/types.ts'
+import { isReached } from '../time.ts'
 import { isGuestPending, isHeldByPlan, isIdle } from './plan-progress.ts'
 import { activePowerOutage } from './supply.ts'
 
@@ -51,8 +52,11 @@ export function isHaLockLossExpected(state: State, name = ''): boolean {
 export function isMerelyLeased(state: State, host: string): boolean {
   const outage = activePowerOutage(state)
   const progress = outage?.phase === 'on-battery' ? outage.hosts[host] : undefined
-  const { verdict, guestReply } = state.liveHosts[host] ?? {}
-  if (progress === undefined || !isIdle(progress) || (verdict !== 'up' && guestReply === undefined)) return false
+  const live = state.liveHosts[host]
+  if (outage === undefined || progress === undefined || live === undefined || !isIdle(progress)) return false
+  // A host that turns wedged on battery may be shutting down for upsmon.
+  const wasWedgedBefore = live.verdict === 'wedged' && isReached(live.verdictSince, outage.startedAt)
+  if (live.verdict !== 'up' && live.guestReply === undefined && !wasWedgedBefore) return false
   return !Object.values(state.requests).some(
     ({ target, purpose }) => target === host && (purpose === 'maintenance' || purpose === 'update'),
   )

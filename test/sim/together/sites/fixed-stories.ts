@@ -1306,4 +1306,12 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [18.3, 'hang', 'pve3'],
     ],
   },
+  'a short power failure does not ask for the restart of a node that was wedged before it': {
+    broke: 'wrongly silent',
+    site: { nodes: '1', upses: 'one' },
+    episodes: [
+      [0.1, 'wedge', 'pve1'],
+      [5, 'blackout', '', 7],
+    ],
+  },
 }
