@@ -54,7 +54,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     title:
       'the plan starts a node that its owner shut down, or cuts one again, if it is on the outlet of a node of the plan',
     story: {
-      site: { upses: 'one', timing: 'clock', mapping: 'swapped', guestStop: 'slow' },
+      site: { upses: 'one', timing: 'clock', mapping: 'swapped', outlets: 'unmetered', guestStop: 'slow' },
       episodes: [
         [0.1, 'shutdown', 'pve3'],
         [5, 'blackout', '', 10],
