@@ -176,7 +176,8 @@ about('the plan', () => {
     failMains(site)
     expect(site.until(() => site.has('power-return-stuck'), HOUR)).toBe(true)
     Object.assign(site.world.hosts.pve2 ?? {}, { state: 'hung' })
-    expect(site.until(() => site.world.hosts.pve2?.state === 'up', 15 * MINUTE)).toBe(true)
+    // Its boot of two minutes has just been measured, so the cut waits for one.
+    expect(site.until(() => site.world.hosts.pve2?.state === 'up', 18 * MINUTE)).toBe(true)
   })
 
   story('starts the other nodes as soon as the kernel of the first one replies', () => {

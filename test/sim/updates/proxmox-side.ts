@@ -34,9 +34,11 @@ import { OWN_ADDRESS } from './site.ts'
 export const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
 export const failed = (sentence: string): ActionResult => ({ outcome: 'failed', code: 'failed', sentence })
 
+const USER = 'watchdog@pve'
+
 const CALL = {
   wallClock: new NodeWallClock(WALL_START, 0, 1),
-  caller: { user: 'watchdog@pve', tokenId: undefined, grants: { '/': ALL_PRIVILEGES } },
+  caller: { user: USER, tokenId: undefined, grants: { '/': ALL_PRIVILEGES } },
   delays: DEFAULT_PVE_DELAYS,
   faults: NO_PVE_FAULTS,
 }
@@ -88,7 +90,7 @@ export class ProxmoxSide {
         ceph: read(ceph && { ...ceph, checks: [...ceph.checks, ...this.cephChecks] }),
       }
     }
-    return buildClusterModel({ cluster: this.cluster.name, views, unreached: {} }, at)
+    return buildClusterModel({ cluster: this.cluster.name, views, unreached: {}, authId: USER }, at)
   }
 
   dependencies(model: ClusterModel): ClusterStateSources['dependencies'] {
