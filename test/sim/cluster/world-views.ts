@@ -100,7 +100,8 @@ function tasksOf(cluster: Cluster, viewer: ClusterNode): Task[] {
       task.node === viewer.name || peer?.member === true ? Number.POSITIVE_INFINITY : (peer?.leftClusterAtMs ?? 0)
     if (task.startMs > untilMs) return []
     const { node, type, id, user, serial } = task
-    const row = { upid: `UPID:${node}:${serial}`, node, type, id, user, startS: seconds(task.startMs) }
+    const upid = `UPID:${node}:${serial}:0:0:${type}:${id}:${user}:`
+    const row = { upid, node, type, id, user, startS: seconds(task.startMs) }
     if (task.endMs === undefined || task.endMs > untilMs) return [row]
     return [{ ...row, endS: seconds(task.endMs), status: task.status ?? '' }]
   })
