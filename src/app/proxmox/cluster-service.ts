@@ -381,11 +381,8 @@ export class ClusterService {
       onFenceWarning: ({ cluster, node }, _host, isFenced, sentence) =>
         this.#journalFindings.setFenceWarning({ cluster, node }, isFenced, sentence),
       isLockLossExpected: (host) => isHaLockLossExpected(this.#deps.state(), host),
-      onCleanShutdown: ({ cluster, node }, _host, kind, at, isGuess) =>
-        this.#journalFindings.recordCleanStop(
-          { cluster, node },
-          isGuess === true ? { kind, at, isGuess } : { kind, at, isFromJournal: true },
-        ),
+      onCleanShutdown: ({ cluster, node }, _host, kind, at, source) =>
+        this.#journalFindings.recordCleanStop({ cluster, node }, { kind, at, ...source }),
       onShutdownEnded: ({ cluster, node }) => this.#journalFindings.onShutdownEnded({ cluster, node }),
     }
   }

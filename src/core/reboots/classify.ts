@@ -9,6 +9,7 @@ import {
 } from './external-evidence.ts'
 import { detectHungNetworkCard } from './hung-card.ts'
 import { JOURNAL_RULES, wasWatchdogOpen } from './journal-rules.ts'
+import { showsUpsmonShutdown } from './live.ts'
 import { findLastMatch, findLogMatches } from './log-matches.ts'
 import {
   type Confidence,
@@ -26,14 +27,9 @@ import {
  */
 export function classifyReboot(evidence: RebootEvidence): RebootVerdict {
   const verdict = findVerdict(evidence)
-  const wasOnBattery = [evidence.previous, evidence.copy].some((boot) =>
-    boot?.lines.some((line) => UPS_SHUTDOWN.test(line)),
-  )
+  const wasOnBattery = [evidence.previous, evidence.copy].some((boot) => showsUpsmonShutdown(boot?.lines ?? []))
   return wasOnBattery ? { ...verdict, wasOnBattery } : verdict
 }
-
-/** upsmon logs this before it runs its shutdown command (`doshutdown` in NUT's clients/upsmon.c). */
-const UPS_SHUTDOWN = /: Executing automatic power-fail shutdown$/
 
 function findVerdict(rawEvidence: RebootEvidence): RebootVerdict {
   if (rawEvidence.external.timer === 'test')

@@ -65,6 +65,11 @@ export function showsCrash(lines: readonly string[]): boolean {
   return matches.some(isFatal) || findLastMatch(matches, 'card-hang', 'link-up')?.kind === 'card-hang'
 }
 
+/** upsmon always logs this line before it runs its shutdown command (`doshutdown` in NUT's clients/upsmon.c). */
+export function showsUpsmonShutdown(lines: readonly string[]): boolean {
+  return lines.some((line) => line.endsWith(': Executing automatic power-fail shutdown'))
+}
+
 /** Returns `match`, or undefined if `cancellation` was logged after it. */
 function unlessCancelledBy(match: LogMatch | undefined, cancellation: LogMatch | undefined): LogMatch | undefined {
   return match !== undefined && cancellation !== undefined && cancellation.index > match.index ? undefined : match

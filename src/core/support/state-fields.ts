@@ -34,7 +34,7 @@ const IDENTITY = { deviceId: 'serial', model: 'model' } as const
 const HA_SERVICES = { sid: 'key', request: codeIf(/^(?:started|stopped|enabled|disabled|ignored)$/) } as const
 const TIMER = { ...keep('state'), ...text('name', 'problem'), proof: keep('atMs', 'resetMs') }
 const CLEAN_STOP = {
-  ...keep('kind', 'at', 'isGuess', 'isAssumed', 'isFromJournal', 'stoppingAt', 'utcOffsetMs'),
+  ...keep('kind', 'at', 'isGuess', 'isAssumed', 'isFromJournal', 'isWithoutUpsmon', 'stoppingAt', 'utcOffsetMs'),
   ...text('guests'),
 }
 const HOST_STOP = { ...CLEAN_STOP, ...keep('by', 'isReported', 'releasedAt', 'repliedAt', 'hasRejoined') }

@@ -1,6 +1,7 @@
 import type { Severity } from '../../core/codes.ts'
 import type { RebootWindow } from '../../core/reboots/event-evidence.ts'
 import type { ExternalEvidence, RebootVerdict } from '../../core/reboots/types.ts'
+import type { CleanStop } from '../../core/state/features/evidence.ts'
 import type { Event } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -81,7 +82,7 @@ export type RebootCallbacks = {
     host: string | undefined,
     stop: 'rebooting' | 'shut-down',
     at: Instant,
-    isGuess?: true,
+    source: Pick<CleanStop, 'isGuess' | 'isFromJournal' | 'isWithoutUpsmon'>,
   ) => void
   /**
    * Called when the node has woken or has rejoined the cluster, after a reboot or a presumed shutdown. For

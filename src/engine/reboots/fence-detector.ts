@@ -1,4 +1,4 @@
-import type { FenceWarning, LiveJournalWarnings } from '../../core/reboots/live.ts'
+import { type FenceWarning, type LiveJournalWarnings, showsUpsmonShutdown } from '../../core/reboots/live.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { NodeKey } from '../../ports/journal-tails.ts'
@@ -25,6 +25,7 @@ export class FenceDetector {
   #shutdownKind: string | undefined
   /** Whether the node has left its cluster since it announced its stop. */
   #hasLeft = false
+  #isUpsmonStopping = false
 
   constructor(node: NodeKey, clock: Clock, reporting: RebootCallbacks, host: () => string | undefined) {
     this.#node = node
@@ -35,6 +36,11 @@ export class FenceDetector {
 
   start(): void {
     this.#reporting.onFenceWarning(this.#node, this.#host(), false, `${this.#node.node}: no sign of fencing so far.`)
+  }
+
+  /** upsmon waits for its `FINALDELAY` after it has logged its shutdown, so the stop can come with a later poll. */
+  trackUpsmon(lines: readonly string[]): void {
+    this.#isUpsmonStopping ||= showsUpsmonShutdown(lines)
   }
 
   /**
@@ -55,7 +61,10 @@ export class FenceDetector {
     if (stop === undefined || stop.kind === this.#shutdownKind) return
     this.#shutdownKind = stop.kind
     this.#hasLeft = false
-    this.#reporting.onCleanShutdown(this.#node, this.#host(), stop.kind, this.#clock.now())
+    this.#reporting.onCleanShutdown(this.#node, this.#host(), stop.kind, this.#clock.now(), {
+      isFromJournal: true,
+      ...(!this.#isUpsmonStopping && { isWithoutUpsmon: true }),
+    })
   }
 
   /**
@@ -66,7 +75,7 @@ export class FenceDetector {
     this.#hasLeft = true
     if (this.#reporting.onShutdownEnded === undefined || this.#shutdownKind !== undefined) return
     this.#shutdownKind = 'left'
-    this.#reporting.onCleanShutdown(this.#node, this.#host(), 'shut-down', this.#clock.now(), true)
+    this.#reporting.onCleanShutdown(this.#node, this.#host(), 'shut-down', this.#clock.now(), { isGuess: true })
   }
 
   /** Records that the node has rejoined the cluster. Without its API, nothing else shows that its reboot is over. */
@@ -92,6 +101,7 @@ export class FenceDetector {
   /** Records that the node has rebooted, and clears any active fencing warning. */
   recordReboot(): void {
     this.#shutdownKind = undefined
+    this.#isUpsmonStopping = false
     this.#clearWarning(`${this.#node.node} was reset.`)
   }
 

@@ -85,13 +85,17 @@ export class NodeRebootTracker {
       cursor,
       isResponding: () => this.isResponding,
       onCursorAdvanced: (newCursor, bootId) => this.#saveCursor(newCursor, bootId),
-      onLiveLines: (lines) =>
-        this.#fenceDetector.processWarnings(scanLiveJournal(key.node, lines), this.#lastObservation?.haActive),
+      onLiveLines: (lines) => {
+        this.#fenceDetector.trackUpsmon(lines)
+        this.#fenceDetector.processWarnings(scanLiveJournal(key.node, lines), this.#lastObservation?.haActive)
+      },
       onBootLines: (lines) => {
+        this.#fenceDetector.trackUpsmon(lines)
         if (findLogMatches(lines).length + parseNodeReports(key.node, lines).length > 0) this.#eventAt = clock.now()
         this.#trackMembership(lines)
       },
       onMissedLines: (lines) => {
+        this.#fenceDetector.trackUpsmon(lines)
         // A warning of fencing may be outdated, but a stop holds for the rest of the boot.
         const { stop } = scanLiveJournal(key.node, lines)
         if (this.#unexplainedBoot === undefined) this.#fenceDetector.processWarnings({ stop })

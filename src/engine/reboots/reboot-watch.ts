@@ -154,7 +154,9 @@ export class RebootWatch {
       // A node that has been off since this process started has no tracker.
       if (left.includes(nodeId) && tracker === undefined && !this.#untrackedExits.has(id)) {
         this.#untrackedExits.add(id)
-        rebootCallbacks.onCleanShutdown({ cluster, node }, findHostName(node), 'shut-down', clock.now(), true)
+        rebootCallbacks.onCleanShutdown({ cluster, node }, findHostName(node), 'shut-down', clock.now(), {
+          isGuess: true,
+        })
       }
       if (joined.includes(nodeId) && this.#untrackedExits.delete(id))
         rebootCallbacks.onShutdownEnded?.({ cluster, node }, findHostName(node))

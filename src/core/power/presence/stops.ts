@@ -19,6 +19,8 @@ const FIRMWARE_UPDATE_MS = HOUR_MS
 const STOP_DETECTION_MS = 2 * 60_000
 /** The time between two polls of a node's journal, with a margin. */
 const JOURNAL_DELAY_MS = 20_000
+/** A UPS on battery may have replied for this long after the last reply that was stored. */
+const UPS_REPLY_LAG_MS = 20_000
 
 /**
  * Returns the stop that the host has not come back from. The stored record is preferred, because less is known about a
@@ -179,7 +181,7 @@ function attributeStop(state: State, host: HostPolicy, stop: CleanStop): HostSto
   const { name } = host
   if (hasRequest(state, name, 'maintenance')) return 'owner'
   if (isOrderedByPlan(state, name, stop)) return 'plan'
-  const mayBeOnMains = mayHaveBegunOnMains(state, host, stop) || isLongAfterLastUpsReply(state, host, stop)
+  const mayBeOnMains = mayHaveBegunOnMains(state, host, stop) || isUnexplainedBySilentUps(state, host, stop)
   if (isDuringPowerFailure(state, host, stop) && !mayBeOnMains) return 'plan'
   // An update only ever reboots a host.
   const mayBeReboot = stop.kind === 'rebooting' || stop.isGuess === true
@@ -208,11 +210,12 @@ function mayHaveBegunOnMains(state: State, host: HostPolicy, stop: CleanStop): b
   return batteries.every(({ since }) => elapsedMs(begunAt, since) >= 0)
 }
 
-/** Reports whether a stop is known to have begun too late to be upsmon's reaction to a silent UPS. */
-function isLongAfterLastUpsReply(state: State, host: HostPolicy, stop: CleanStop): boolean {
+/** Reports whether a stop began while the UPS was silent, and its journal or its time shows that it is not upsmon's. */
+function isUnexplainedBySilentUps(state: State, host: HostPolicy, stop: CleanStop): boolean {
   const outage = activePowerOutage(state)
   if (outage === undefined || (stop.isFromJournal ?? stop.isGuess) !== true) return false
-  return mayHaveHadMains(outage, findEarliestStart(state, host, stop), STOP_DETECTION_MS)
+  const minSilenceMs = stop.isWithoutUpsmon ? UPS_REPLY_LAG_MS : STOP_DETECTION_MS
+  return mayHaveHadMains(outage, findEarliestStart(state, host, stop), minSilenceMs)
 }
 
 /**

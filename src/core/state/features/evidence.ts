@@ -59,6 +59,8 @@ export type CleanStop = {
   readonly isAssumed?: true
   /** True if the node's own journal has just reported the stop. HA's status can still show one from an earlier boot. */
   readonly isFromJournal?: true
+  /** True if that journal had shown no shutdown by upsmon before the stop. */
+  readonly isWithoutUpsmon?: true
   /** The last time after `at` at which the cluster showed that the node was still stopping its guests. */
   readonly stoppingAt?: Instant
   /** The names of the guests that went down with the node. */

@@ -112,15 +112,15 @@ describe('a guest that its owner is shutting down as the plan comes to it', () =
 })
 
 describe('a node that is shut down while the UPS is silent, after it last reported the battery', () => {
-  async function shutDownUnseen(spec, host, beforeShutdown = undefined) {
+  async function shutDownUnseen(spec, host, beforeShutdown = undefined, silentMinutes = 3) {
     const night = await open({ ...spec, ...UPS })
     const ups = night.site.ups.name
     night.act('mains-off')
     await night.wait(0.7)
     night.act('ups-silent', { ups })
     night.act('mains-on')
-    await night.wait(3)
-    beforeShutdown?.(night)
+    await night.wait(silentMinutes)
+    await beforeShutdown?.(night)
     night.act('shutdown', { host })
     await night.wait(2.5)
     night.act('ups-heard', { ups })
@@ -144,10 +144,27 @@ describe('a node that is shut down while the UPS is silent, after it last report
     expect([night.runs('postgres'), night.runs('minecraft')]).toEqual([true, false])
   })
 
+  const logUpsmon = ({ site: { world, cluster } }) =>
+    appendJournal(world, cluster, cluster.nodes[0], 'nut-monitor', 'Executing automatic power-fail shutdown')
+
+  test('the plan leaves it off after a minute of silence if its journal does not name upsmon', async () => {
+    const night = await shutDownUnseen(LONE, 'pve1', undefined, 1)
+    await night.wait(12)
+    expect(night.site.world.hosts[0].state).toBe('standby')
+    expect(night.messages()).toMatch(/pve1 was shut down at .* and will be left off/)
+  })
+
+  test('the plan starts it after a minute of silence if an earlier poll of its journal has named upsmon', async () => {
+    const announce = (night) => {
+      night.site.atThisMoment(() => logUpsmon(night))
+      return night.wait(0.4)
+    }
+    const night = await shutDownUnseen(LONE, 'pve1', announce, 0.6)
+    expect(await night.comesBack('minecraft', 15)).toBe(true)
+  })
+
   test('its guests come back if its journal shows that upsmon did so', async () => {
-    const night = await shutDownUnseen(INSIDE, 'pve1', ({ site: { world, cluster } }) =>
-      appendJournal(world, cluster, cluster.nodes[0], 'nut-monitor', 'Executing automatic power-fail shutdown'),
-    )
+    const night = await shutDownUnseen(INSIDE, 'pve1', logUpsmon)
     night.act('press-power-button', { host: 'pve1' })
     expect(await night.comesBack('minecraft', 15)).toBe(true)
   })

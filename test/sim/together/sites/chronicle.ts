@@ -37,8 +37,6 @@ export type Absence = {
   readonly isWithNode?: boolean
   /** Whether a guest was stopped by a reboot or shutdown of its node that the owner ordered on mains power. */
   readonly isInOwnersShutdown?: boolean
-  /** Whether a guest stopped while upsd was still silent after it had last reported the battery. */
-  readonly isMainsUnknown?: boolean
   /** Whether the node of a guest failed before a poll could show that the guest had stopped. */
   readonly isStopUnseen?: boolean
 }
@@ -274,14 +272,12 @@ export class Chronicle {
     const isWithNode = node?.host.state !== 'up'
     const isOnMains = world.mainsOn && !this.absenceOf(node)?.isOnBattery
     const isInOwnersShutdown = by === 'owner' && node?.host.state === 'shutting-down' && isOnMains
-    const isMainsUnknown = this.wasUpsdSilentOnBattery && world.upses.some(({ fault }) => fault === 'silent')
     this.#absences.set(guest, {
       by,
       atMs: world.nowMs,
       isOnBattery: !world.mainsOn,
       isWithNode,
       isInOwnersShutdown,
-      isMainsUnknown,
     })
   }
 

@@ -105,7 +105,6 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       Number(traitsOf(spec).bootSeconds) * 1000 > SLOW_BOOT_MS,
     'upsd lost on battery': chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.isOnBattery === true,
     'upsd silent on battery': chronicle.wasUpsdSilentOnBattery,
-    'stopped while upsd was still silent': guestAbsence?.isMainsUnknown === true,
     'powered off just before its node failed':
       subjectGuest !== undefined &&
       guestAbsence?.isStopUnseen === true &&

@@ -107,7 +107,6 @@ export type Circumstance =
   | 'mistaken for a node of the plan'
   | 'upsd lost on battery'
   | 'upsd silent on battery'
-  | 'stopped while upsd was still silent'
   | 'powered off just before its node failed'
   | 'pveproxy down since the shutdown'
   | 'upsd shut down by its owner'

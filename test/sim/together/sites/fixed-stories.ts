@@ -1314,4 +1314,14 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [5, 'blackout', '', 7],
     ],
   },
+  'a node stays off if its owner shuts it down a minute after upsd has fallen silent on battery': {
+    broke: 'started against its owner',
+    site: { nodes: '1', upses: 'one', outlets: 'none', wakeOnLan: 'forgotten' },
+    episodes: [
+      [0.1, 'blackout', '', 1],
+      [0.649, 'upsd silent', '', 8],
+      [1.5, 'shutdown', 'pve1'],
+      [8, 'button'],
+    ],
+  },
 }

@@ -282,21 +282,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       finding.sentence.includes('woken'),
   },
   {
-    title: 'a shutdown on mains power counts as one on battery in the first two minutes after upsd has fallen silent',
-    story: {
-      site: { nodes: '1', upses: 'one', outlets: 'none', wakeOnLan: 'forgotten' },
-      episodes: [
-        [0.1, 'blackout', '', 1],
-        [0.649, 'upsd silent', '', 8],
-        [1.5, 'shutdown', 'pve1'],
-        [8, 'button'],
-      ],
-    },
-    matches: (finding) =>
-      is(finding, 'started against its owner', 'stopped while upsd was still silent') &&
-      finding.sentence.includes('shut down its node'),
-  },
-  {
     title: 'a guest that was powered off from inside is started if its node crashed before the next poll',
     story: drawStory(1000028),
     matches: (finding) => is(finding, 'started against its owner', 'powered off just before its node failed'),
