@@ -81,3 +81,14 @@ test('witnesses that have not responded for two days are no longer asked', () =>
   const askAfter = (days: number) => findWitnessesToAsk(state, POLICY.hosts[0], true, addMs(NOW, days * DAY_MS))
   expect([askAfter(1.9)?.list.length, askAfter(2)]).toEqual([1, undefined])
 })
+
+test('the guests of the watchdog’s own node are not asked, because they reply even through a dead network card', () => {
+  const rig = open(1)
+  rig.recordAfter(0)
+  const ask = (runsHere: boolean) => {
+    const host = { ...POLICY.hosts[0], runsHere }
+    const state = { ...rig.state, policy: { ...POLICY, hosts: [host] }, liveHosts: { pve1: { failures: 1 } } }
+    return findWitnessesToAsk(state, host, true, NOW)
+  }
+  expect([ask(false)?.list.length, ask(true)]).toEqual([1, undefined])
+})

@@ -30,6 +30,13 @@ test.each(['machine', 'guest'])(
   },
 )
 
+test('a node’s all-clear does not name a dead application that only warns', async () => {
+  const { wait, act, allClears } = await crash({ discover: true }, 45_000)
+  act('application-die')
+  await wait(10)
+  expect(allClears()).toEqual([expect.not.stringContaining('8096')])
+})
+
 deepTest('a node’s all-clear does not name an application that has responded', async () => {
   const { wait, allClears } = await crash({ guests: [CHECKED] }, 0)
   await wait(10)
