@@ -15,8 +15,11 @@ import { abortAndRestorePower, detectUnexpectedPowerOn, startTurningOn } from '.
  * was turned off.
  */
 export const MAPPING_PROBE_DELAYS_MS: readonly number[] = [10_000, 20_000]
-/** A recovery test probes sooner and more often, so that it can restore power quickly if it cut the wrong outlet. */
-const RECOVERY_TEST_PROBE_DELAYS_MS: readonly number[] = [1_000, 5_000, ...MAPPING_PROBE_DELAYS_MS]
+/**
+ * A recovery test probes sooner and more often, so that it can restore power quickly if it cut the wrong outlet. So does
+ * the power failure plan if another host is up, because its cut is over before the usual probes.
+ */
+const EARLY_PROBE_DELAYS_MS: readonly number[] = [1_000, 5_000, ...MAPPING_PROBE_DELAYS_MS]
 
 /**
  * Handles an operation whose outlets are confirmed to be off. A power cycle waits for its off time to pass, and a
@@ -87,7 +90,9 @@ export function offPeriodEnd(draft: Pick<Draft, 'state' | 'now'>, operation: Pow
 }
 
 function probeToVerifyOutletMapping(draft: Draft, operation: PowerOperation): void {
-  const delaysMs = isRecoveryTestPowerCut(operation) ? RECOVERY_TEST_PROBE_DELAYS_MS : MAPPING_PROBE_DELAYS_MS
+  const mayHitRunningHost = operation.purpose === 'ups' && (operation.othersAlive ?? []).length > 0
+  const delaysMs =
+    isRecoveryTestPowerCut(operation) || mayHitRunningHost ? EARLY_PROBE_DELAYS_MS : MAPPING_PROBE_DELAYS_MS
   const probesSent = operation.mappingProbes ?? delaysMs.length
   const delayMs = delaysMs[probesSent]
   if (delayMs === undefined || operation.allOffAt === undefined) return

@@ -26,6 +26,8 @@ export function wasCycled({ state, now }: Draft, { host, startMethodSince = now 
  * press the power button, and only a meter can show that they have not done so.
  */
 export function findCycleHold({ state, now }: Draft, { host, cycles = 0 }: HostProgress): string | undefined {
+  const suspect = state.hosts[host]?.mappingSuspect
+  if (suspect !== undefined) return `Its outlet cannot be used. ${suspect.sentence}`
   const limit = findPresence(state, host, now)?.power.shows === 'off' ? MAX_POWER_CYCLES : 1
   if (cycles >= Math.min(limit, state.policy.maxCyclesPerOutage)) return 'Power-cycling it has not helped.'
   const [hold] = listActiveHolds(state, 'switch-ups', { host }, now, ['store', 'pause', 'dry-run'])

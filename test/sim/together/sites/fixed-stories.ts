@@ -1324,4 +1324,19 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [8, 'button'],
     ],
   },
+  'the plan does not cut a swapped outlet again in the next power failure': {
+    broke: 'cut again',
+    site: {
+      upses: 'one',
+      timing: 'clock',
+      mapping: 'swapped',
+      outlets: 'unmetered',
+      router: 'guest',
+      on: { router: 'pve2' },
+    },
+    episodes: [
+      [2, 'blackout', '', 7],
+      [32, 'blackout', '', 7],
+    ],
+  },
 }

@@ -51,8 +51,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) => is(finding, 'cut while booting', 'card dead'),
   },
   {
-    title:
-      'the plan starts a node that its owner shut down, or cuts one again, if it is on the outlet of a node of the plan',
+    title: 'the plan starts a node that its owner shut down if it is on the outlet of a node of the plan',
     story: {
       site: { upses: 'one', timing: 'clock', mapping: 'swapped', outlets: 'unmetered', guestStop: 'slow' },
       episodes: [
@@ -60,9 +59,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
         [5, 'blackout', '', 10],
       ],
     },
-    matches: (finding) =>
-      is(finding, 'started against its owner', 'mistaken for a node of the plan') ||
-      is(finding, 'cut again', 'mistaken for a node of the plan'),
+    matches: (finding) => is(finding, 'started against its owner', 'mistaken for a node of the plan'),
   },
   {
     title: 'Ceph stops under the guests if the first cut of a swapped outlet takes a second node down',
