@@ -21,6 +21,8 @@ export type StartallEvidence = {
   readonly runs: GuestRuns
   /** The whole task log of one node, if it has just been read. */
   readonly taskLog?: { readonly node: string; readonly tasks: readonly Task[] }
+  /** The IDs of the `startall` tasks that the journals show to be a person's. */
+  readonly bulkStarts?: readonly string[]
 }
 
 /** The `startall` of an earlier boot, and when that boot began. */
@@ -31,13 +33,16 @@ const SAME_BOOT_S = 60
 
 /** Returns the `startall` of a node's current boot, or undefined if nothing shows that it has begun. */
 export function findStartall(node: string, evidence: StartallEvidence, last?: EarlierStartall): Startall | undefined {
-  const { model, taskLog } = evidence
-  const ownLog = taskLog?.node === node ? taskLog.tasks : undefined
+  const { model, taskLog, bulkStarts = [] } = evidence
+  const omitBulkStarts = (tasks: readonly Task[]) => tasks.filter(({ upid }) => !bulkStarts.includes(upid))
+  const ownLog = taskLog?.node === node ? omitBulkStarts(taskLog.tasks) : undefined
   const isCandidate = (task: Task) =>
     task.type === 'startall' && task.node === node && task.user === 'root@pam' && isInCurrentBoot(task, model)
   // The cluster's list comes last, because only its tasks have their logs.
   const byId = new Map(
-    [ownLog ?? [], model.tasks].flatMap((tasks) => tasks.filter(isCandidate).map((task) => [task.upid, task])),
+    [ownLog ?? [], omitBulkStarts(model.tasks)].flatMap((tasks) =>
+      tasks.filter(isCandidate).map((task) => [task.upid, task]),
+    ),
   )
   const task = [...byId.values()].sort((a, b) => a.startS - b.startS).find((each) => !hasSkippedGuest(each, evidence))
   if (task !== undefined) return { state: getState(task), atS: getTaskTimeS(task) }
@@ -106,7 +111,7 @@ function getState(task: Task): Startall['state'] {
   return isTaskSuccessful(task) || status.includes('no quorum') ? 'ended' : 'stopped'
 }
 
-/** A bulk start by root differs from that of a boot only in that it can leave out guests with "Start at boot". */
+/** Without the journal, a bulk start by root shows only if it leaves out a guest with "Start at boot". */
 function hasSkippedGuest({ node, log, status }: Task, { model, runs }: StartallEvidence): boolean {
   if (status !== 'OK' || typeof log !== 'object' || !log.whole) return false
   const { bootedS = 0 } = getNodeTimes(model, node)

@@ -92,7 +92,8 @@ export class GuestRecorder {
 
   /** Brings the records up to date, and returns them. Only the leader repairs guests. */
   update(
-    facts: Pick<RepairEvidence, 'model' | 'oomKills' | 'reboots' | 'boots' | 'folders'>,
+    facts: Pick<RepairEvidence, 'model' | 'oomKills' | 'reboots' | 'boots' | 'folders'> &
+      Pick<StartallEvidence, 'bulkStarts'>,
     isLeader: boolean,
   ): ReadinessFacts {
     const { model, boots, folders } = facts

@@ -35,6 +35,7 @@ import type { ReadinessFacts } from '../../core/cluster/readiness-facts.ts'
 import { type StorageAbsences, updateStorageAbsences } from '../../core/cluster/storage-absences.ts'
 import type { DependencyCluster } from '../../core/dependencies/detect.ts'
 import { predictRepair } from '../../core/guests/repair-outlook.ts'
+import { bulkStartsReading, listBulkStarts } from '../../core/guests/start/bulk-starts.ts'
 import { findGateState } from '../../core/guests/start/node-runs.ts'
 import { asRow } from '../../core/lenient-parse.ts'
 import type { ClusterPeerStatus } from '../../core/state/types.ts'
@@ -53,10 +54,10 @@ export type ClusterEvaluation = {
 }
 
 const READINGS = collectDeclarations(CHECKS.cluster, (check) => check.readings)
-const JOURNAL_READINGS = collectDeclarations(CHECKS.cluster, ({ journals = [], quotedJournals = [] }) => [
-  ...journals,
-  ...quotedJournals,
-])
+const JOURNAL_READINGS = [
+  ...collectDeclarations(CHECKS.cluster, ({ journals = [], quotedJournals = [] }) => [...journals, ...quotedJournals]),
+  bulkStartsReading,
+]
 
 /** How long `model()` returns the cached cluster model before rebuilding it. */
 const MODEL_CACHE_MS = 1_000
@@ -201,9 +202,10 @@ export class WatchedCluster {
     const facts = deps.evidence?.(name)
     const hostsExpectedAway = deps.listHostsOutOfService?.(model.at) ?? []
     const oomKills = listWitnessedOomKills(this.#journals, model)
+    const bulkStarts = listBulkStarts(this.#journals, model)
     const folders = this.#getLastValue(clusterSettingsReading, model)?.folders
     const readiness = this.#guests.update(
-      { model, boots: this.#boots, oomKills, reboots: facts?.reboots, folders },
+      { model, boots: this.#boots, oomKills, bulkStarts, reboots: facts?.reboots, folders },
       this.#cluster.isLeader,
     )
     const guestRuns = readiness.runs

@@ -2,6 +2,9 @@ import { describe, expect, test } from 'vitest'
 import { createClusterContext } from '../../../../src/core/checks/frame/context.ts'
 import { buildClusterModel } from '../../../../src/core/cluster/model.ts'
 import { listUnstartedGuestRisks } from '../../../../src/core/risks/cluster.ts'
+import { NodeWallClock } from '../../../../src/lab/servers/pve/node-wall-clock.ts'
+import { formatUpid } from '../../../../src/lab/servers/pve/task-handlers.ts'
+import { appendJournal } from '../../../../src/lab/world/cluster/journal.ts'
 import { guestMemoryUsedBytes } from '../../../../src/lab/world/cluster/memory.ts'
 import { deepTest } from '../../../support/sampling.ts'
 import { MINUTE } from '../../setup.ts'
@@ -58,6 +61,24 @@ describe('the startall of this boot', () => {
     night.addTask({ type: 'startall', id: '', lines: ['Starting VM 101'], forMs: MINUTE })
     expect(await night.comesBack('minecraft', 7)).toBe(false)
     expect(night.messages()).toContain('may be masked')
+  })
+
+  test.each([
+    ['pvedaemon', false],
+    ['pve-guests', true],
+  ])('a start of all guests in a masked boot that %s has logged brings lost guests back: %s', async (who, isBack) => {
+    const night = await open(LONE)
+    const { world, cluster, epochMs } = night.site
+    night.act('startall-mask', { host: 'pve1' })
+    night.crash()
+    await night.wait(2)
+    const lines = ['Starting VM 100', 'Starting VM 101', 'Starting VM 102']
+    const task = night.addTask({ type: 'startall', id: '', lines, forMs: 20_000 })
+    const upid = formatUpid({ wallClock: new NodeWallClock(epochMs, 0, 1) }, task)
+    appendJournal(world, cluster, cluster.nodes[0], who, `<root@pam> starting task ${upid}`)
+    for (const guest of ['webshop', 'postgres', 'wiki']) night.act('guest-start', { guest })
+    expect(await night.comesBack('minecraft', 7)).toBe(isBack)
+    expect(night.messages().includes('may be masked')).toBe(!isBack)
   })
 
   test('a guest that has run in a masked boot is brought back after a kill', async () => {
