@@ -65,7 +65,7 @@ export type HostRecord = {
   readonly isSilenceWatched?: boolean
   /** A time at which this node ran before it was left unwatched. It is kept until the node runs again. */
   readonly unwatchedSince?: Instant
-  /** A time since which this lone node has missed no check. It tells a later process that nobody saw it fall silent. */
+  /** A time since which this node has missed no check, and no peer has booted. It tells a later process that nobody saw it fall silent. */
   readonly repliesSince?: Instant
   readonly draw?: LearnedDraw
   /** The first of a series of signs that the host is starting. It limits how long these signs can delay recovery. */

@@ -1,7 +1,7 @@
 import { listOtherNodes } from '../../queries/other-nodes.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import type { Draft } from '../../state/draft.ts'
-import { getHostRecord, getMeta, getRoundState } from '../../state/initial.ts'
+import { getHostRecord, getRoundState } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import type { State } from '../../state/types.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../../time.ts'
@@ -34,15 +34,19 @@ export function recordUnwatchedSilence(draft: Draft, host: HostPolicy): void {
 function recordReplies(draft: Draft, host: HostPolicy, since: Instant | undefined): void {
   const { state, now } = draft
   const { lastLifeAt, failures } = state.liveHosts[host.name] ?? {}
-  const isAtRisk = host.levels.length > 0 && isLoneNode(state, host)
-  // A power failure that the node has outlived must not explain a later silence.
-  const isCurrent = since !== undefined && findSupplySign(state, host, { from: since, until: now }) === undefined
-  const repliesSince = isAtRisk && lastLifeAt !== undefined && failures === 0 ? (isCurrent ? since : now) : undefined
+  const others = host.levels.length > 0 ? listOtherNodes(state, host) : undefined
+  // A power failure or a peer's boot that the node has outlived must not explain a later silence.
+  const isCurrent =
+    since !== undefined &&
+    findSupplySign(state, host, { from: since, until: now }) === undefined &&
+    !others?.some((other) => hasBootedSince(state, other, since))
+  const repliesSince =
+    others !== undefined && lastLifeAt !== undefined && failures === 0 ? (isCurrent ? since : now) : undefined
   if (repliesSince !== state.hosts[host.name]?.repliesSince) draft.updateHostRecord(host.name, { repliesSince })
 }
 
-function isLoneNode(state: State, host: HostPolicy): boolean {
-  return getMeta(state).clusterSizes?.[host.cluster] === 1 && listOtherNodes(state, host) !== undefined
+function hasBootedSince(state: State, { name }: HostPolicy, since: Instant): boolean {
+  return elapsedMs(since, getBootTime(state, name)?.at ?? since) > 0
 }
 
 /** The last process crashed while the node replied, and this one has never heard it. */
@@ -54,10 +58,12 @@ function recordCrashOfWatchdog(draft: Draft, host: HostPolicy, since: Instant): 
     stop !== undefined ||
     isManagedElsewhere(state, host) ||
     readMeter(state, host).shows === 'running' ||
+    isFailureOfClusterNode(state, host, since) ||
     mayBlackoutExplainCrash(draft, host, since) ||
     isWatchedAgain(draft, host, since)
+  const havePeersBooted = listOtherNodes(state, host)?.every((other) => hasBootedSince(state, other, since)) !== false
   if (isExplained) draft.updateHostRecord(host.name, { repliesSince: undefined, unwatchedSince: undefined })
-  else if (unwatchedSince === undefined) draft.updateHostRecord(host.name, { unwatchedSince: since })
+  else if (unwatchedSince === undefined && havePeersBooted) draft.updateHostRecord(host.name, { unwatchedSince: since })
 }
 
 /** The watchdog's machine has gone down without warning, and the node's outlet does not rule out a common cause. */

@@ -85,3 +85,26 @@ test('a node that hangs while the watchdog is stopped and its peer reboots is re
   await wait(15, () => cuts().length > 0)
   expect(cuts()).toEqual(['pve1'])
 })
+
+test('the last node of a site that was shut down after a crash of the watchdog stays off if its peer starts first', async () => {
+  const { site, wait, cuts, refusals } = await openSite({ ...PAIR_OF_NODES, outlets: 'unmetered' })
+  site.kill(7 * MINUTE)
+  await wait(0.5)
+  for (const host of ['pve2', 'pve1']) {
+    site.act({ kind: 'shutdown', host })
+    await wait(2)
+  }
+  site.act({ kind: 'press-power-button', host: 'pve2' })
+  await wait(15)
+  expect([cuts(), refusals('pve1')]).toEqual([[], ['shut-down']])
+})
+
+test('a node that hangs after a crash of the watchdog is recovered if its peer had rebooted before the crash', async () => {
+  const { site, wait, cuts } = await openSite({ ...PAIR_OF_NODES, outlets: 'unmetered' })
+  site.act({ kind: 'reboot', host: 'pve2' })
+  await wait(5)
+  site.kill(3 * MINUTE)
+  site.act({ kind: 'hang', host: 'pve1' })
+  await wait(15, () => cuts().length > 0)
+  expect(cuts()).toEqual(['pve1'])
+})
