@@ -1,6 +1,6 @@
 # docs/container.md explains how to build and run this image. CI pins both base images by digest.
 ARG BASE=debian:trixie-slim
-ARG BUILD_BASE=node:24-trixie-slim
+ARG BUILD_BASE=node:26-trixie-slim
 
 FROM ${BUILD_BASE} AS build
 WORKDIR /build
@@ -20,12 +20,12 @@ FROM ${BASE}
 # Additional packages to install, such as `fence-agents-ipmilan git`. CA certificates are added with them, because
 # unlike Node, they have none of their own.
 ARG PACKAGES=""
-# fping has a file capability. ping has none, so that it still runs if the container drops NET_RAW. The setuid and
+# Node needs libatomic. fping has a file capability. ping has none, so that it still runs if the container drops NET_RAW. The setuid and
 # setgid bits are removed so that no program can switch users. ssh requires the user to have an entry in /etc/passwd.
 # The base image can lag behind Debian's security fixes, and `install` does not upgrade what it already has.
 RUN apt-get update \
   && DEBIAN_FRONTEND=noninteractive apt-get upgrade --yes \
-  && apt-get install --yes --no-install-recommends fping iputils-ping libcap2-bin openssh-client \
+  && apt-get install --yes --no-install-recommends fping iputils-ping libatomic1 libcap2-bin openssh-client \
     ${PACKAGES:+ca-certificates} ${PACKAGES} \
   && find / -xdev -type f -perm /6000 -exec chmod a-s {} + \
   && { setcap -r /usr/bin/ping 2>/dev/null || true; } \

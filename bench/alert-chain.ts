@@ -152,7 +152,7 @@ class Sink {
   }
 
   async waitFor(id: string): Promise<void> {
-    for (const startMs = performance.now(); !this.#arrivalTimes.has(id); ) {
+    for (const startMs = performance.now(); !this.#arrivalTimes.has(id);) {
       if (performance.now() - startMs > ARRIVAL_TIMEOUT_MS) throw new Error(`${id} did not arrive`)
       await sleep(1)
     }

@@ -1,5 +1,5 @@
-// This script makes node_modules match the lock file. It runs on Node 20 or newer before any dependency is installed,
-// so it imports only built-in modules.
+// This script makes node_modules match the lock file. It runs before any dependency is installed, also on the old
+// Node of Debian, so it imports only built-in modules.
 import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'

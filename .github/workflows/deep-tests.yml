@@ -24,7 +24,7 @@ jobs:
       PART: ${{ matrix.part }}
     # tests.yml explains these settings.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init --cgroupns=host --shm-size=4g
       volumes: [/tmp]
     steps:
@@ -56,7 +56,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1

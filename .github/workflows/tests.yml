@@ -20,7 +20,7 @@ jobs:
     timeout-minutes: 180
     # Tests run on the supported Debian release as root with their own namespaces, because many are skipped otherwise.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # Without --init, nothing reaps orphans, and a killed process seems to live on. Podman needs the host's control
       # groups, because the container's own group has processes and therefore cannot delegate its controllers.
       # The Debian hosts that tests update have their disks in /dev/shm, which has only 64 MB by default.

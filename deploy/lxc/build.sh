@@ -24,6 +24,8 @@ trap clean_up EXIT
 cd "$source"
 echo 'Installing the build tools.'
 [ -n "$had_npm" ] || quietly apt-get install -qq -y --no-install-recommends npm ca-certificates
+# The Node of the lock file needs this library.
+quietly apt-get install -qq -y --no-install-recommends libatomic1
 echo 'Building the package.'
 install_packages() {
   npm ci --ignore-scripts --include=dev --include=optional --no-fund --no-audit --loglevel=error --cache "$source/.cache/npm"

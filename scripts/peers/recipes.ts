@@ -50,6 +50,7 @@ const BASE_DEBIAN_PACKAGES = [
   'systemd-sysv',
   'sudo',
   'procps',
+  'libatomic1',
   'libstdc++6',
   'fping',
   'iputils-ping',

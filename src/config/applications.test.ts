@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { TEST_REGISTRIES } from '../../test/support/config/registries.ts'
 import { toApplicationPolicy } from './applications.ts'
@@ -99,7 +99,7 @@ test.each([
   expect(listErrors(guests, clusters)).toEqual([expect.stringMatching(message)])
 })
 
-test('no value under `applications.guests` makes the loader throw', () => {
+test('no value under `applications.guests` makes the loader throw', async () => {
   const orJunk = (valid) => fc.oneof({ arbitrary: valid, weight: 3 }, fc.jsonValue({ maxDepth: 1 }))
   const oneOf = (...values) => orJunk(fc.constantFrom(...values))
   const entry = (fields) => orJunk(fc.record(fields, { requiredKeys: [] }))
@@ -110,7 +110,7 @@ test('no value under `applications.guests` makes the loader throw', () => {
     url: oneOf('http://a.test', 'http://[', 'mailto:a', { toString: 1 }),
   })
   const guest = entry({ vmid: oneOf(130), cluster: oneOf('main'), checks: orJunk(fc.array(check, { maxLength: 3 })) })
-  fc.assert(
+  await fc.assert(
     fc.property(guest, (value) => {
       for (const error of listErrors([JSON.stringify(value)])) expect(error).toMatch(/^c\.yaml:3:/)
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { TEST_REGISTRIES } from '../../test/support/config/registries.ts'
 import { type InitialConfiguration, renderInitialConfiguration } from './initial.ts'
@@ -62,14 +62,14 @@ describe('renderInitialConfiguration', () => {
     expect(hosts.map(({ name }) => name)).toEqual(['pve-1', 'pve2', 'outlet-3', 'nas', 'NAME'])
   })
 
-  it('text from a device cannot escape its comment in the initial configuration', () => {
+  it('text from a device cannot escape its comment in the initial configuration', async () => {
     const outlet = fc.record({
       outlet: fc.oneof(fc.nat({ max: 9 }).map(String), fc.string({ minLength: 1, maxLength: 12 })),
       alias: fc.string({ unit: 'binary', maxLength: 40 }),
       watts: fc.double({ min: 0, max: 2000, noNaN: true }),
     })
     const gateway = fc.oneof(fc.constantFrom('10.0.0.254', 'fd00::1'), fc.string({ maxLength: 20 }))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(outlet, { maxLength: 6 }), gateway, fc.string({ unit: 'binary' }), (outlets, via, model) => {
         const { configuration } = load({
           devices: [{ ...kasa('10.0.0.5', model || 'u'), model, outlets }],

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { POWER_STRIP_YAML, TEST_REGISTRIES } from '../../test/support/config/registries.ts'
 import { parseConfiguration } from './load.ts'
@@ -135,7 +135,7 @@ ${POWER_STRIP_YAML}hosts:
     expect(accepted(`hosts:\n${hosts.join('')}`).configuration.hosts).toHaveLength(10_000)
   })
 
-  it('a plain-text password is rejected and never quoted, wherever it appears', () => {
+  it('a plain-text password is rejected and never quoted, wherever it appears', async () => {
     const good = `powerDevices:
   - name: strip
     driver: kasa
@@ -150,7 +150,7 @@ hosts:
       drop: fc.nat({ max: 2 }),
       put: fc.constantFrom('', ' ', '\n', ':', '"', '-', '\t', '[', '{', '#', 'x', '\n  '),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(edits, ({ at, drop, put }) => {
         const text = good.slice(0, at) + put + good.slice(at + drop)
         const printed = refused(text).join('\n')
@@ -160,7 +160,7 @@ hosts:
     )
   })
 
-  it('loadConfiguration never throws for any data or environment', () => {
+  it('loadConfiguration never throws for any data or environment', async () => {
     const key = fc.constantFrom(
       ...['mode', 'http', 'port', 'hosts', 'name', 'address', 'probes', 'power', 'device', 'outlet', 'icmp', 'tcp'],
       ...[
@@ -212,7 +212,7 @@ hosts:
       ),
       fc.oneof(fc.string({ maxLength: 30 }), fc.constantFrom('a=1.2.3.4@0', '30', '')),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(key, data, { maxKeys: 6 }), env, (tree, variables) => {
         const loaded = load(JSON.stringify(tree), variables)
         if (!loaded.ok) expect(formatProblems(loaded.problems)).not.toBe('')

@@ -60,9 +60,7 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
  */
 function probesWithoutSettings(probes: readonly ProbeConfiguration[], cache: Map<string, HostPolicy['channels']>) {
   const key = probes.map(({ name, proves }) => `${name} ${proves}`).join()
-  const list = cache.get(key) ?? probes.map(({ name, proves }) => ({ name, proves }))
-  cache.set(key, list)
-  return list
+  return cache.getOrInsertComputed(key, () => probes.map(({ name, proves }) => ({ name, proves })))
 }
 
 /**

@@ -1,6 +1,6 @@
 import { copyFileSync, existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { createStoreTempDirectory, openOrFail, removeDirectory, sampleEvent } from '../../test/support/store/samples.ts'
 import { REQUEST_PURPOSES } from '../core/state/features/power.ts'
@@ -95,8 +95,8 @@ function copyOf(directory: string, to: string): string {
   return to
 }
 
-test('the loaded state equals the committed state across restarts, crashes and failed commits', () => {
-  fc.assert(
+test('the loaded state equals the committed state across restarts, crashes and failed commits', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), (steps) => {
       const root = createStoreTempDirectory()
       let directory = join(root, '0')

@@ -137,7 +137,7 @@ export class DiskFullFallbackJournal implements Journal {
 }
 
 function writeAt(fd: number, bytes: Buffer, position: number): void {
-  for (let offset = 0; offset < bytes.length; )
+  for (let offset = 0; offset < bytes.length;)
     offset += writeSync(fd, bytes, offset, bytes.length - offset, position + offset)
 }
 

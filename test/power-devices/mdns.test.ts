@@ -1,6 +1,6 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { discoverNetwork } from '../../src/cli/discover-network.ts'
 import { parseAnnouncements } from '../../src/drivers/power/mdns.ts'
@@ -73,11 +73,11 @@ test('a driver that cannot search says so', async () => {
   expect(await discoverNetwork([], 'nut')).toMatchObject({ exit: 'usage' })
 })
 
-test('an mDNS name that points to itself, or any other malformed response, does no harm', () => {
+test('an mDNS name that points to itself, or any other malformed response, does no harm', async () => {
   const read = (datagram: Buffer) => parseAnnouncements(datagram, HTTP, '127.0.0.1')
   const whole = answer(ANNOUNCED[0])
   expect(read(Buffer.concat([whole.subarray(0, 12), Buffer.from([0xc0, 12])]))).toEqual([])
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(whole.length - 1), fc.nat(255), (at, byte) => {
       expect(read(Buffer.from(whole.with(at, byte))).length).toBeLessThan(2)
       expect(read(whole.subarray(0, at)).length).toBeLessThan(2)

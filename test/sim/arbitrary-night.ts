@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { OperatorRequest } from '../../src/core/state/types.ts'
 import type { Action } from '../../src/lab/world/index.ts'
 import type { Fault, Night, Reload } from './faults.ts'

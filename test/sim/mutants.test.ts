@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { arbitraryNight } from './arbitrary-night.ts'
 import { type Mutant, NO_BUG } from './mutant.ts'
@@ -13,16 +13,14 @@ const NIGHTS = 300
 const SEED = 20250601
 
 /** Returns the story or night that detects the mutant, or undefined if none does. */
-function killerOf(mutant: Mutant, under: Under): string | undefined {
+async function killerOf(mutant: Mutant, under: Under): Promise<string | undefined> {
   for (const { name, run } of likelyFirst(SCENARIOS, mutant)) {
     const broken = failureOf(() => run(under))
     if (broken !== undefined) return `“${name}”: ${broken}`
   }
-  const out = fc.check(
-    fc.property(arbitraryNight, (night) => failureOf(() => liveThrough(night, under.core, under.flaws)) === undefined),
-    { numRuns: NIGHTS, seed: SEED, endOnFailure: true },
-  )
-  return out.failed ? 'a random night' : undefined
+  const nights = await fc.sample(arbitraryNight, { numRuns: NIGHTS, seed: SEED })
+  const isDetected = nights.some((night) => failureOf(() => liveThrough(night, under.core, under.flaws)) !== undefined)
+  return isDetected ? 'a random night' : undefined
 }
 
 /** scenarios.test.ts runs every scenario with the real core, so a sample is enough to check the copy. */
@@ -36,7 +34,7 @@ test('an unmodified copy of the core passes the scenarios', async () => {
 describe('mutants of the core', () => {
   test.each(MUTANTS)('the simulation detects the mutant: $name', async (mutant) => {
     const core = await mutate(mutant)
-    const killer = killerOf(mutant, { core, flaws: mutant.flaws })
+    const killer = await killerOf(mutant, { core, flaws: mutant.flaws })
     console.log(`${mutant.name}: killed by ${killer ?? 'nobody'}`)
     expect(killer, `nothing notices “${mutant.name}”`).toBeDefined()
   })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { arbitraryNight } from './arbitrary-night.ts'
 import { liveThrough } from './night.ts'
@@ -7,8 +7,8 @@ import { liveThrough } from './night.ts'
 const RUNS = Number(process.env.SIM_RUNS ?? 1_200)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 
-test(`in ${RUNS} random nights every step is safe, and every host is healthy in the end`, () => {
-  fc.assert(
+test(`in ${RUNS} random nights every step is safe, and every host is healthy in the end`, async () => {
+  await fc.assert(
     fc.property(arbitraryNight, (night) => {
       liveThrough(night)
     }),
@@ -16,8 +16,8 @@ test(`in ${RUNS} random nights every step is safe, and every host is healthy in 
   )
 })
 
-test('simulating the same night twice gives the same result', () => {
-  for (const night of fc.sample(arbitraryNight, { numRuns: 20, seed: SEED })) {
+test('simulating the same night twice gives the same result', async () => {
+  for (const night of await fc.sample(arbitraryNight, { numRuns: 20, seed: SEED })) {
     const [first, second] = [liveThrough(night), liveThrough(night)]
     expect(second.events).toEqual(first.events)
     expect(second.durable).toEqual(first.durable)

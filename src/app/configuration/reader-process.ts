@@ -21,4 +21,4 @@ process.on('disconnect', () => process.exit())
 const file = process.argv[2]
 const initialEnvNames = new Set(Object.keys(process.env))
 const loadResult = loadConfiguration({ file, env: process.env })
-process.send?.(encodeReply(loadResult, initialEnvNames, process.env), () => process.disconnect())
+process.send?.(encodeReply(loadResult, initialEnvNames, process.env), () => process.disconnect?.())

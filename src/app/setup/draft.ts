@@ -252,7 +252,7 @@ export function diffLines(before: string, after: string): string[] {
   )
   const lastIndex = new Map(newLines.map((line, index) => [line, index]))
   const lines: string[] = []
-  for (let oldIndex = 0, newIndex = 0; oldIndex < oldLines.length || newIndex < newLines.length; ) {
+  for (let oldIndex = 0, newIndex = 0; oldIndex < oldLines.length || newIndex < newLines.length;) {
     if (oldLines[oldIndex] === newLines[newIndex]) {
       lines.push(`  ${newLines[newIndex++]}`)
       oldIndex++

@@ -5,6 +5,8 @@ import { encode } from 'uqr'
 import { expect, test } from 'vitest'
 import { createTerminalPrompts } from './terminal-prompts.ts'
 
+const readAll = (output: PassThrough) => String(output.read(output.readableLength) ?? '')
+
 test.each([
   ['y\r', false, true],
   ['Yes\r', false, true],
@@ -33,13 +35,13 @@ test.each([
   const [input, output] = [new PassThrough(), new PassThrough()]
   const choices = ['3', '4'].map((value) => ({ value, label: `Outlet ${value}` }))
   const answer = createTerminalPrompts(input, output).multiselect('Which outlets?', choices, [])
-  const readScreen = () => stripVTControlCharacters(String(output.read()))
+  const readScreen = () => stripVTControlCharacters(readAll(output))
   expect(readScreen()).toMatch(/> \[ \] Outlet 3\n.* {3}\[ \] Outlet 4\n.*Nothing is selected\./)
   for (const key of keys) {
     input.write(key)
     await setImmediate()
   }
-  output.read()
+  readAll(output)
   input.write('\r')
   expect(await answer).toEqual(expected)
   expect(readScreen()).toContain(summary)
@@ -59,7 +61,7 @@ test.each([
     yield '2 of 2 guests'
   }
   expect(await prompts.wait(progress())).toBe(expected)
-  expect(String(output.read())).toContain('1 of 2 guests (Enter to skip)')
+  expect(readAll(output)).toContain('1 of 2 guests (Enter to skip)')
   const next = prompts.text('Name')
   input.write('nas\r')
   expect(await next).toBe('nas')
@@ -71,7 +73,7 @@ test.each([true, false])(
     const link = `ntfy://ntfy.sh/watchdog-${'5a'.repeat(16)}`
     const output = Object.assign(new PassThrough(), { hasColors: () => hasColours })
     createTerminalPrompts(new PassThrough(), output).print('qr-code', link)
-    const lines = String(output.read()).split('\n').slice(1, -1)
+    const lines = readAll(output).split('\n').slice(1, -1)
     expect(lines.filter((line) => line.includes('[38;5;231;48;5;16m'))).toHaveLength(hasColours ? 19 : 0)
     const isDarkByRow = lines
       .map((line) => [...stripVTControlCharacters(line).slice(3)])

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { readDocument } from '../../config/yaml/document.ts'
 import { checkAlertmanager } from './check.ts'
@@ -72,8 +72,8 @@ const anything = fc.letrec<{ value: unknown }>((tie) => ({
 })).value
 
 describe('arbitrary input', () => {
-  it('checking any document never throws and returns complete findings', () => {
-    fc.assert(
+  it('checking any document never throws and returns complete findings', async () => {
+    await fc.assert(
       fc.property(anything, (data) => {
         const { findings } = checkAlertmanager({ data, ...nowhere }, OPTIONS)
         for (const { code, sentence, impact, remedy } of findings) {
@@ -103,8 +103,8 @@ describe('arbitrary input', () => {
 })
 
 describe('the routing tree', () => {
-  it('every alert matches at least one route, whose period exceeds its repeat interval', () => {
-    fc.assert(
+  it('every alert matches at least one route, whose period exceeds its repeat interval', async () => {
+    await fc.assert(
       fc.property(anything, fc.dictionary(fc.string(), fc.string()), (data, labels) => {
         const { model } = checkAlertmanager({ data: { route: data }, ...nowhere }, OPTIONS)
         if (model.route.matchers.length === 0) expect(matchRoutes(model.route, labels).length).toBeGreaterThan(0)

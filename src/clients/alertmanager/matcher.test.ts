@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { formatPrometheusDuration, parsePrometheusDuration } from './duration.ts'
 import { allMatch, parseMatchers } from './matcher.ts'
@@ -64,8 +64,8 @@ describe('matchers', () => {
     expect(match('a=~"x(?i)*"', { a: 'x' })).toBe(true)
   })
 
-  it('any value quoted in Go syntax is parsed back unchanged', () => {
-    fc.assert(
+  it('any value quoted in Go syntax is parsed back unchanged', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom(...'ab"\\\n,{}=!~ ä🔥'), maxLength: 30 }), (value) => {
         const quoted = value.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')
         expect(parseMatchers(`a="${quoted}"`)).toMatchObject({ ok: true, matchers: [{ name: 'a', value }] })
@@ -73,8 +73,8 @@ describe('matchers', () => {
     )
   })
 
-  it('parsing arbitrary text as matchers never throws', () => {
-    fc.assert(fc.property(fc.string({ maxLength: 60 }), (text) => void parseMatchers(text)))
+  it('parsing arbitrary text as matchers never throws', async () => {
+    await fc.assert(fc.property(fc.string({ maxLength: 60 }), (text) => void parseMatchers(text)))
   })
 })
 

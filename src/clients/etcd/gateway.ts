@@ -114,8 +114,7 @@ export class EtcdGateway {
       const created = endpoint.startsWith('https:')
         ? await createHttpsAgent(this.#settings.tls)
         : new Agent({ keepAlive: true })
-      const agent = this.#agents.get(endpoint) ?? created
-      this.#agents.set(endpoint, agent)
+      const agent = this.#agents.getOrInsert(endpoint, created)
       return { ok: true, agent }
     } catch (error) {
       return failure('tls', `Could not load the files in \`pair.tls\`: ${(error as Error).message}.`)

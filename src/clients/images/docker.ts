@@ -97,8 +97,9 @@ export async function listRunningContainers(
       const uncheckedReason = 'The host reports no image for it. That is normal for the infra container of a pod.'
       return { ...container, imageId: '', digests: [], uncheckedReason }
     }
-    const facts = images.get(row.ImageID) ?? parseImage(listedImages.get(row.ImageID), responses.get(getImagePath(row)))
-    images.set(row.ImageID, facts)
+    const facts = images.getOrInsertComputed(row.ImageID, () =>
+      parseImage(listedImages.get(row.ImageID), responses.get(getImagePath(row))),
+    )
     // An image can lose its digests when a pull moves its tag. The image that now has the tag then shows the origin.
     const wasPulled = facts.repositories?.has(getRepository(image)) || pulledTags.has(normalize(image))
     return {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { findNetconsoleMatches } from '../../core/reboots/log-matches.ts'
 import { parseNetconsoleDatagram, sanitizeKernelLine } from './datagram.ts'
@@ -44,8 +44,8 @@ describe('netconsole datagrams', () => {
     expect(lines('watchdog; 1,2,3')).toEqual(['watchdog; 1,2,3'])
   })
 
-  it('any datagram yields single lines without control characters', () => {
-    fc.assert(
+  it('any datagram yields single lines without control characters', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 2_000 }),
         fc.constantFrom('', '2,471,28773688,-;', '2,1,1,-,ncfrag=0/9;'),
@@ -71,19 +71,19 @@ describe('fragmented messages', () => {
   const part = (offset: number, total: number, body: string, sequence = 416) =>
     `6,${sequence},1758426,-,ncfrag=${offset}/${total};${body}`
 
-  it('fragments are reassembled even if they are reordered or duplicated', () => {
+  it('fragments are reassembled even if they are reordered or duplicated', async () => {
     const body = 'the first chunk, the 2nd chunk, and ünïcode\n SUBSYSTEM=x'
     const bytes = Buffer.from(body)
     const cuts = fc.uniqueArray(fc.integer({ min: 1, max: bytes.length - 1 }), { maxLength: 6 })
-    fc.assert(
-      fc.property(cuts, fc.infiniteStream(fc.nat(99)), (at, order) => {
+    await fc.assert(
+      fc.property(cuts, fc.array(fc.nat(99), { minLength: 7 }), (at, order) => {
         const borders = [0, ...at.toSorted((a, b) => a - b), bytes.length]
         const parts = borders.slice(1).map((to, index) => {
           const from = borders[index] ?? 0
           const header = Buffer.from(`6,416,1758426,-,ncfrag=${from}/${bytes.length};`)
           return Buffer.concat([header, bytes.subarray(from, to)])
         })
-        const shuffled = parts.map((each) => [order.next().value, each] as const).sort(([a], [b]) => a - b)
+        const shuffled = parts.map((each, index) => [order[index], each] as const).sort(([a], [b]) => a - b)
         const once = shuffled.map(([, each]) => each)
         expect(textsOf(...once.slice(0, -1), ...once.slice(0, -1), ...once.slice(-1))).toEqual([
           '[    1.758426] the first chunk, the 2nd chunk, and ünïcode',

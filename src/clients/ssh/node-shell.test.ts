@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { FakeNode } from '../../../test/support/clients/ssh/fake-node.ts'
 import { NODE_COMMANDS } from '../../ports/node-shell.ts'
@@ -247,8 +247,8 @@ describe('the command line of ssh', () => {
     expect(real.stdout).toContain(`userknownhostsfile ${path}\n`)
   })
 
-  test('no valid address can be mistaken for an option', () => {
-    fc.assert(fc.property(fc.string(), (text) => !isSafeSshAddress(text) || /^[A-Za-z0-9:]/.test(text)))
+  test('no valid address can be mistaken for an option', async () => {
+    await fc.assert(fc.property(fc.string(), (text) => !isSafeSshAddress(text) || /^[A-Za-z0-9:]/.test(text)))
     for (const good of ['10.0.0.1', 'fe80::1%eth0', 'pve1.example.org']) expect(isSafeSshAddress(good)).toBe(true)
     for (const bad of ['', '-l', 'root@pve1', 'a b', 'a;b', '$(x)']) expect(isSafeSshAddress(bad)).toBe(false)
   })

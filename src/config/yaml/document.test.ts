@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { MAX_FILE_BYTES, readDocument } from './document.ts'
 
@@ -92,12 +92,12 @@ describe('readDocument', () => {
     }
   })
 
-  it('readDocument never throws for any text', () => {
+  it('readDocument never throws for any text', async () => {
     const yamlish = fc.array(
       fc.constantFrom(...'ab:-[]{}&*!|>\'"#%@`?,<\n\t 01~\\'.split(''), '\n  ', '- ', ': ', '<<: '),
       { maxLength: 60 },
     )
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.string({ maxLength: 200, unit: 'binary' }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Labels } from '../alert-catalog/types.ts'
 import { computeFingerprint } from './fingerprint.ts'
@@ -29,12 +29,12 @@ describe('fingerprints', () => {
     expect(computeFingerprint({ ab: 'c' })).not.toBe(computeFingerprint({ a: 'bc' }))
   })
 
-  test('a fingerprint follows the definition for arbitrary label text', () => {
+  test('a fingerprint follows the definition for arbitrary label text', async () => {
     const text = fc.oneof(fc.string(), fc.string({ unit: 'binary' }), fc.string({ unit: 'grapheme' }))
     // Include lone surrogates, because a payload may contain them.
     const odd = fc.array(fc.integer({ min: 0xd700, max: 0xe010 })).map((codes) => String.fromCharCode(...codes))
     const word = fc.oneof(text, odd)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(word, word, { maxKeys: 6 }), (labels) => {
         // Names that differ only in lone surrogates are equal in UTF-8, so their order is undefined.
         fc.pre(new Set(Object.keys(labels).map((name) => name.toWellFormed())).size === Object.keys(labels).length)

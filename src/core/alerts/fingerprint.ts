@@ -26,7 +26,7 @@ export function computeFingerprint(labels: Labels): string {
  * Compares strings by UTF-8 bytes, as Go does. JavaScript's UTF-16 order differs outside the Basic Multilingual Plane.
  */
 function compareUtf8(a: string, b: string): number {
-  for (let index = 0; index < a.length && index < b.length; ) {
+  for (let index = 0; index < a.length && index < b.length;) {
     const [codePointA, codePointB] = [codePointOrReplacement(a, index), codePointOrReplacement(b, index)]
     if (codePointA !== codePointB) return codePointA - codePointB
     index += codePointA > 0xffff ? 2 : 1

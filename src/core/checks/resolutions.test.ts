@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   allNodesIsolated,
@@ -430,8 +430,8 @@ describe('for any state', () => {
   })
   const specs = fc.tuple(spec, spec, spec).map(([a, b, c]) => ({ pve1: a, pve2: b, pve3: c }))
 
-  it('an alert is never both true and resolved, and its description does not change with time alone', () => {
-    fc.assert(
+  it('an alert is never both true and resolved, and its description does not change with time alone', async () => {
+    await fc.assert(
       fc.property(specs, fc.subarray([...CHECK_ALERTS.keys()]), (each, opened) => {
         const opens = opened.flatMap((name) => [
           buildOpenAlert(name, 'home'),

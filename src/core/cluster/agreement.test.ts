@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ago, buildClusterViews, NOW, type NodeSpec } from '../../../test/support/core/cluster/lab.ts'
 import { MAX_CLUSTER_VIEW_AGE_MS } from '../guards/cluster.ts'
@@ -131,8 +131,8 @@ describe('for any views', () => {
     .tuple(spec, spec, spec, spec, spec)
     .map((all) => Object.fromEntries(names.map((name, i) => [name, all[i] as NodeSpec])))
 
-  it('the order of the views does not change the result', () => {
-    fc.assert(
+  it('the order of the views does not change the result', async () => {
+    await fc.assert(
       fc.property(specs, (each) => {
         const views = buildClusterViews({ nodes: names, specs: each })
         const turned = { ...views, views: Object.fromEntries(Object.entries(views.views).reverse()) }
@@ -141,8 +141,8 @@ describe('for any views', () => {
     )
   })
 
-  it('a view that is stale or has no quorum is never trusted', () => {
-    fc.assert(
+  it('a view that is stale or has no quorum is never trusted', async () => {
+    await fc.assert(
       fc.property(specs, (each) => {
         const { trustedNode } = compareViews(buildClusterViews({ nodes: names, specs: each }), NOW)
         if (trustedNode === undefined) return
@@ -152,8 +152,8 @@ describe('for any views', () => {
     )
   })
 
-  it('a node without quorum does not affect which view is trusted', () => {
-    fc.assert(
+  it('a node without quorum does not affect which view is trusted', async () => {
+    await fc.assert(
       fc.property(specs, (each) => {
         const voters = Object.fromEntries(
           Object.entries(each).map(([name, one]) => [name, one.quorate ? one : { ...one, noReply: true }]),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   ago,
@@ -253,8 +253,8 @@ describe('for any views', () => {
   })
   const specs = fc.tuple(spec, spec, spec).map(([a, b, c]) => ({ pve1: a, pve2: b, pve3: c }))
 
-  it('a host is a member only if the trusted view lists its node as online', () => {
-    fc.assert(
+  it('a host is a member only if the trusted view lists its node as online', async () => {
+    await fc.assert(
       fc.property(specs, (each) => {
         const views = buildClusterViews({ specs: each })
         const result = buildPeerView(views, hosts, [], NOW)

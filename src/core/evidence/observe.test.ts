@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { POLICY } from '../../../test/faces/situation.ts'
 import { applyChanges } from '../../../test/support/core/apply-changes.ts'
@@ -41,7 +41,7 @@ test('the watchdog reports self-isolation when its reference targets do not resp
   expect(roundWith('silence', 'no reply in 1s')).toEqual({ events: ['self-isolated'], referencesAnswer: false })
 })
 
-test('each probe result counts only for its own host, in any order and with any results missing', () => {
+test('each probe result counts only for its own host, in any order and with any results missing', async () => {
   const hosts = policy.hosts.map(({ name }) => name)
   const answer = fc.record({
     host: fc.constantFrom(...hosts, 'reference:gateway', 'removed'),
@@ -50,7 +50,7 @@ test('each probe result counts only for its own host, in any order and with any 
     detail: fc.string(),
   })
   const common = { vantage: 'here', round: 1, proves: 'kernel', sentAt: at(500), receivedAt: at(900) } as const
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(answer), (answers) => {
       const evidence = answers.map((each) => ({ ...common, ...each }))
       const input = { kind: 'round', round: 1, evidence } as const

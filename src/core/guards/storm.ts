@@ -64,9 +64,7 @@ export function createUnresponsiveHostLookup(state: State): UnresponsiveHostLook
   let cache: Map<string, UnresponsiveSummary> | undefined
   return (cluster) => {
     cache ??= new Map()
-    const summary = cache.get(cluster) ?? summarizeUnresponsive(state, cluster)
-    cache.set(cluster, summary)
-    return summary
+    return cache.getOrInsertComputed(cluster, () => summarizeUnresponsive(state, cluster))
   }
 }
 
@@ -131,8 +129,7 @@ function findStormCanary({
   if (since === undefined || round.referencesAnswer !== true) return undefined
   if (elapsedMs(since, now) < state.policy.stormCanaryAfterMs) return undefined
   if (isAnyUpsOnBattery(state, now) || upsesInUnknownState(state, now).length > 0) return undefined
-  const canaryByCluster = canaryCache.get(unresponsive) ?? new Map<string, string | undefined>()
-  canaryCache.set(unresponsive, canaryByCluster)
+  const canaryByCluster = canaryCache.getOrInsertComputed(unresponsive, () => new Map<string, string | undefined>())
   if (canaryByCluster.has(cluster)) return canaryByCluster.get(cluster)
   const names = new Set(unresponsive(cluster).names)
   const isDown = ({ name, levels }: HostPolicy) =>

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { type TimeZoneCalendar, UTC } from './calendar.ts'
 import { parsePastTime } from './parse-time.ts'
@@ -79,11 +79,11 @@ describe('time parsing', () => {
     expect(at('2 days ago', NOON, UTC)).toBe('2025-02-27T12:00:00.000Z moment')
   })
 
-  it('a time without a date is never in the future', () => {
+  it('a time without a date is never in the future', async () => {
     const clock = fc.tuple(fc.integer({ min: 0, max: 23 }), fc.integer({ min: 0, max: 59 }))
     const day = fc.constantFrom('', 'monday ', 'tue ', 'last friday ', 'sunday at ')
     const now = fc.integer({ min: 0, max: Date.UTC(2100, 0, 1) })
-    fc.assert(
+    await fc.assert(
       fc.property(clock, day, now, ([hour, minute], name, nowMs) => {
         const moment = parsePastTime(`${name}${hour}:${String(minute).padStart(2, '0')}`, nowMs, UTC)
         expect(moment?.wallMs).toBeLessThanOrEqual(nowMs)
@@ -92,14 +92,14 @@ describe('time parsing', () => {
     )
   })
 
-  it('parsing a time never throws, whatever the text', () => {
-    fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => void parsePastTime(text, NOON, UTC)))
+  it('parsing a time never throws, whatever the text', async () => {
+    await fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => void parsePastTime(text, NOON, UTC)))
   })
 })
 
 describe('the UTC calendar', () => {
-  it('the UTC calendar agrees with Date in both directions', () => {
-    fc.assert(
+  it('the UTC calendar agrees with Date in both directions', async () => {
+    await fc.assert(
       fc.property(fc.date({ min: new Date(-1e14), max: new Date(1e14), noInvalidDate: true }), (date) => {
         const civil = UTC.toLocalTime(date.getTime())
         expect(civil).toEqual({

@@ -16,8 +16,7 @@ export type SeriesSummary = { readonly min: number; readonly avg: number; readon
 export function combineSeries(definition: SeriesDefinition, sources: readonly (readonly RrdPoint[])[]): HistorySeries {
   const sums = new Map<number, { value: number; total: number; hasSamples: boolean }>()
   for (const { timeS, values } of sources.flat()) {
-    const sum = sums.get(timeS) ?? { value: 0, total: 0, hasSamples: false }
-    sums.set(timeS, sum)
+    const sum = sums.getOrInsertComputed(timeS, () => ({ value: 0, total: 0, hasSamples: false }))
     const value = definition.value(values)
     const of = definition.readTotal === undefined ? 1 : definition.readTotal(values)
     if (value === undefined || of === undefined || of <= 0) continue

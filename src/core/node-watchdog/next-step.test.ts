@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   disarmObservationFixture,
@@ -373,9 +373,9 @@ const nearly = fc
 const RUNS = { numRuns: 3_000 }
 
 describe('for any observation', () => {
-  it('watchdog-mux is never stopped while it has clients, HA holds the watchdog, or the device cannot be stopped', () => {
+  it('watchdog-mux is never stopped while it has clients, HA holds the watchdog, or the device cannot be stopped', async () => {
     let stops = 0
-    fc.assert(
+    await fc.assert(
       fc.property(nearly, ([given, seen]) => {
         const step = nextNodeWatchdogStep(given, seen)
         if (step.do !== 'act' || step.muxAction !== 'stop-mux') return
@@ -402,8 +402,8 @@ describe('for any observation', () => {
     expect(stops).toBeGreaterThan(1_000)
   })
 
-  it('HA is disarmed only with quorum, while it is idle, and for a request that says how long', () => {
-    fc.assert(
+  it('HA is disarmed only with quorum, while it is idle, and for a request that says how long', async () => {
+    await fc.assert(
       fc.property(anyRow, anyObservation, (given, seen) => {
         if (nextNodeWatchdogStep(given, seen).do !== 'disarm-ha') return
         expect(seen.trusted).toBe(true)
@@ -414,8 +414,8 @@ describe('for any observation', () => {
     )
   })
 
-  it('a temporary disarm never touches watchdog-mux, and is undone at its deadline', () => {
-    fc.assert(
+  it('a temporary disarm never touches watchdog-mux, and is undone at its deadline', async () => {
+    await fc.assert(
       fc.property(anyRow, anyObservation, (given, seen) => {
         if (given.permanent || given.muxModified) return
         expect(nextNodeWatchdogStep(given, seen).do).not.toBe('act')
@@ -428,8 +428,8 @@ describe('for any observation', () => {
     )
   })
 
-  it('arming never disarms anything, and its row is deleted only once the watchdog is armed', () => {
-    fc.assert(
+  it('arming never disarms anything, and its row is deleted only once the watchdog is armed', async () => {
+    await fc.assert(
       fc.property(anyRow, anyObservation, (given, seen) => {
         if (given.goal !== 'armed') return
         const step = nextNodeWatchdogStep(given, seen)

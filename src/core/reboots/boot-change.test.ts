@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { hasRebootedSince } from './boot-change.ts'
 
@@ -24,15 +24,15 @@ describe('reboot detection', () => {
     expect(hasRebootedSince({ uptimeS: 5_000 }, { uptimeS: 5_010 }, 10 * MINUTE)).toBe(false)
   })
 
-  it('a reboot is never detected on a running machine, and always on one that had been up for a minute or more', () => {
+  it('a reboot is never detected on a running machine, and always on one that had been up for a minute or more', async () => {
     const jitter = fc.integer({ min: -3, max: 3 })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(1e7), fc.nat(1e6), jitter, (uptimeS, passedS, error) => {
         const now = { uptimeS: Math.max(0, uptimeS + passedS + error) }
         expect(hasRebootedSince({ uptimeS }, now, passedS * 1000)).toBe(false)
       }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 70, max: 1e7 }), fc.nat(1e6), fc.nat(1e6), (uptimeS, deadS, sinceS) => {
         expect(hasRebootedSince({ uptimeS }, { uptimeS: sinceS }, (deadS + sinceS) * 1000)).toBe(true)
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { mergeBootLogTail } from './boot-log-tail.ts'
 import { splitBoots } from './boots.ts'
@@ -51,8 +51,8 @@ const line = fc.oneof(fc.string(), message, said, asKernel, smuggled)
 const record = fc.record<BootRecord>({ lines: fc.array(line, { maxLength: 30 }), endMissing: fc.boolean() })
 
 describe('a reboot', () => {
-  it('a reboot is never explained by messages from an unrelated program', () => {
-    fc.assert(
+  it('a reboot is never explained by messages from an unrelated program', async () => {
+    await fc.assert(
       fc.property(fc.option(record), fc.option(record), fc.option(record), (previous, copy, currentBoot) => {
         const verdict = classifyReboot({
           node: 'pve1',
@@ -94,8 +94,8 @@ describe('merging the journal and its copy', () => {
       }),
   )
 
-  it('the merged log is the longer of the journal and the copy, whichever part the copy holds', () => {
-    fc.assert(
+  it('the merged log is the longer of the journal and the copy, whichever part the copy holds', async () => {
+    await fc.assert(
       fc.property(plain, fc.nat(40), fc.nat(40), fc.nat(40), (lines, diskEnd, from, to) => {
         const disk = lines.slice(0, diskEnd)
         const copy = lines.slice(Math.min(from, to), Math.max(from, to))
@@ -121,9 +121,9 @@ describe('boots in a row', () => {
   const FIRST = 'Nov 20 18:00:00 pve1 kernel: Linux version 6.14.8-2-pve (build@proxmox) #1 SMP'
   const BORDER = fc.constantFrom('-- Reboot --', `-- Boot ${'0f'.repeat(16)} --`)
 
-  it("consecutive boots are split by separators, by the kernel's first line, or by both", () => {
+  it("consecutive boots are split by separators, by the kernel's first line, or by both", async () => {
     const boot = fc.array(said, { minLength: 1, maxLength: 6 })
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(boot, BORDER, fc.constantFrom('border', 'words', 'both')), { maxLength: 4 }),
         (boots) => {

@@ -38,9 +38,7 @@ const unresponsiveCache = new WeakMap<State, UnresponsiveHostLookup>()
  * state is modified in place and the cache would become stale.
  */
 export function cachedUnresponsiveHosts(state: State): UnresponsiveHostLookup {
-  const unresponsive = unresponsiveCache.get(state) ?? createUnresponsiveHostLookup(state)
-  unresponsiveCache.set(state, unresponsive)
-  return unresponsive
+  return unresponsiveCache.getOrInsertComputed(state, () => createUnresponsiveHostLookup(state))
 }
 
 /** Explains a host's state. Returns undefined if the host is not configured. */

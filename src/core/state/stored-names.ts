@@ -101,8 +101,7 @@ function buildRenames(storedNames: Readonly<Record<string, string>>): Renames {
     const name = parents.pop() as string
     let level = root
     for (const parent of parents) {
-      const child = level.children.get(parent) ?? { swaps: new Map(), children: new Map() }
-      level.children.set(parent, child)
+      const child = level.children.getOrInsertComputed(parent, () => ({ swaps: new Map(), children: new Map() }))
       level = child
     }
     level.swaps.set(name, storedName).set(storedName, name)

@@ -174,9 +174,7 @@ export class Pseudonyms {
   }
 
   #pseudonymOf(form: Form, value: string): string {
-    const pseudonym = this.#recognized.get(value) ?? this.#createPseudonym(form, value)
-    this.#recognized.set(value, pseudonym)
-    return pseudonym
+    return this.#recognized.getOrInsertComputed(value, () => this.#createPseudonym(form, value))
   }
 
   #createPseudonym(form: Form, value: string): string {

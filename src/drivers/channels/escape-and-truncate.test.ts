@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { type EscapeFunction, escapeAndTruncate, noEscape } from './escape-and-truncate.ts'
 
@@ -26,8 +26,8 @@ describe('escaping and truncating', () => {
     expect(escapeAndTruncate('ää', 2, noEscape, Buffer.byteLength)).toBe('')
   })
 
-  it('truncation never splits an escape and leaves text that fits unchanged', () => {
-    fc.assert(
+  it('truncation never splits an escape and leaves text that fits unchanged', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom('a', '*', '🔥', ' ') }), fc.nat(30), (text, max) => {
         const beginning = escapeAndTruncate(text, max, starred)
         expect(beginning.length).toBeLessThanOrEqual(max)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { sampleAlert, sampleMessage } from '../../../test/support/drivers/channels/sample-message.ts'
 import {
@@ -52,13 +52,13 @@ describe('untrusted text', () => {
     expect(oneLine(text)).toBe(line)
   })
 
-  it('text is truncated at a character boundary', () => {
+  it('text is truncated at a character boundary', async () => {
     expect(truncate('abcdef', 6)).toBe('abcdef')
     expect(truncate('abcdefg', 6)).toBe('abcde…')
     expect(truncate('abcd🔥🔥', 6)).toBe('abcd…')
     expect(truncateBytes('ääää', 8)).toBe('ääää')
     expect(truncateBytes('äääää', 8)).toBe('ää…')
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), fc.integer({ min: 1, max: 20 }), (text, max) => {
         expect(truncate(text, max).length).toBeLessThanOrEqual(max)
         expect(Buffer.byteLength(truncateBytes(text.toWellFormed(), max + 2))).toBeLessThanOrEqual(max + 2)

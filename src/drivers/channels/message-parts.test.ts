@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   failureWithProgress,
@@ -133,9 +133,9 @@ describe('progress', () => {
 })
 
 describe('packing', () => {
-  it('packing keeps the order, loses nothing and gives the same groups when resumed', () => {
+  it('packing keeps the order, loses nothing and gives the same groups when resumed', async () => {
     const limits = { count: 4, size: 10, measureSize: (size: number) => size }
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 12 })), (sizes) => {
         const groups = [...packIntoGroups(sizes, limits)]
         expect(groups.flat()).toEqual(sizes)

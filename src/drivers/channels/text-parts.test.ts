@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { hostileMessage, missingAlertIndexes } from '../../../test/support/drivers/channels/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../../../test/support/drivers/channels/sample-message.ts'
@@ -84,8 +84,8 @@ describe('text parts', () => {
   it.each([
     ['characters', characters],
     ['bytes', bytes],
-  ])('posts respect the limits and keep all alerts in order, measured in %s', (_, limits) => {
-    fc.assert(
+  ])('posts respect the limits and keep all alerts in order, measured in %s', async (_, limits) => {
+    await fc.assert(
       fc.property(hostileMessage, (message) => {
         const parts = splitIntoTextParts(message, limits)
         for (const { title, text } of parts) {
@@ -107,18 +107,18 @@ describe('text parts', () => {
         ])
         expect(parts.at(-1)?.endIndex).toBe(message.alerts.length)
       }),
-      { numRuns: 150, interruptAfterTimeLimit: 30_000 },
+      { numRuns: 150 },
     )
   })
 
-  it('splitting resumes where an earlier attempt ended', () => {
-    fc.assert(
+  it('splitting resumes where an earlier attempt ended', async () => {
+    await fc.assert(
       fc.property(hostileMessage, (message) => {
         const [first, ...rest] = splitIntoTextParts(message, characters)
         if (first !== undefined && rest.length > 0)
           expect(splitIntoTextParts(message, characters, first.endIndex)).toEqual(rest)
       }),
-      { numRuns: 100, interruptAfterTimeLimit: 30_000 },
+      { numRuns: 100 },
     )
   })
 })

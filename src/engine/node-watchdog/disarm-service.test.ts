@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, test } from 'vitest'
 import { ManualClock } from '../../../test/support/engine/manual-clock.ts'
 import { FakeHaCluster } from '../../../test/support/engine/node-watchdog/ha-cluster.ts'
@@ -350,7 +350,7 @@ describe('a crash', () => {
   test('a crash after any write leaves nothing disarmed longer than requested', async () => {
     const runs = fc.tuple(fc.integer({ min: 1, max: 6 }), fc.integer({ min: 0, max: 3 * HOUR }))
     await fc.assert(
-      fc.asyncProperty(runs, async ([writes, awayMs]) => {
+      fc.property(runs, async ([writes, awayMs]) => {
         const each = site()
         const { clock, ha, store, kept } = each
         await mortal(each, writes).disarm(TWO_HOURS)

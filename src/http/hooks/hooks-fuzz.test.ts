@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { FakeAlerting, fakeGate, HOOK_TOKEN } from '../../../test/faces/fake-alerting.ts'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
@@ -82,19 +82,22 @@ function expectSound(update: AlertUpdate): void {
 }
 
 describe('any JSON', () => {
-  it.each(Object.entries(READERS))('the %s converter turns any JSON into valid alerts without throwing', (_, read) => {
-    fc.assert(
-      fc.property(anything, (text) => {
-        const { incoming, rejected, reasons } = read(JSON.parse(text), NOW)
-        expect(incoming.length + rejected).toBeGreaterThan(0)
-        if (incoming.length === 0) expect(reasons.length).toBeGreaterThan(0)
-        for (const update of incoming) expectSound(update as AlertUpdate)
-      }),
-      { numRuns: 2000 },
-    )
-  })
+  it.each(Object.entries(READERS))(
+    'the %s converter turns any JSON into valid alerts without throwing',
+    async (_, read) => {
+      await fc.assert(
+        fc.property(anything, (text) => {
+          const { incoming, rejected, reasons } = read(JSON.parse(text), NOW)
+          expect(incoming.length + rejected).toBeGreaterThan(0)
+          if (incoming.length === 0) expect(reasons.length).toBeGreaterThan(0)
+          for (const update of incoming) expectSound(update as AlertUpdate)
+        }),
+        { numRuns: 2000 },
+      )
+    },
+  )
 
-  it('a valid alert is accepted at any position among arbitrary JSON values', () => {
+  it('a valid alert is accepted at any position among arbitrary JSON values', async () => {
     const valid = fc.record({
       status: fc.constantFrom('firing', 'resolved'),
       labels: texts.filter((labels) => Object.keys(labels).length > 0),
@@ -102,7 +105,7 @@ describe('any JSON', () => {
       startsAt: fc.constantFrom('2025-03-01T11:55:00.1Z', '0001-01-01T00:00:00Z', '2025-03-01T12:00:00+02:00'),
       further: json,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(json, { maxLength: 4 }), valid, fc.array(json, { maxLength: 4 }), (before, alert, after) => {
         const text = JSON.stringify({ alerts: [...before, alert, ...after] })
         const { incoming } = fromAlertmanager(JSON.parse(text), NOW)
@@ -134,7 +137,7 @@ describe('any body on a real socket', () => {
         fc.tuple(anything, fc.nat(400)).map(([text, end]) => Buffer.from(text.slice(0, end))),
       )
       await fc.assert(
-        fc.asyncProperty(body, async (bytes) => {
+        fc.property(body, async (bytes) => {
           const headers = { authorization: `Bearer ${HOOK_TOKEN}` }
           const answer = await fetch(`${served.url}${path}`, { method: 'POST', body: bytes, headers })
           const text = await answer.text()

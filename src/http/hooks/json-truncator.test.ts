@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { JsonTruncator } from './json-truncator.ts'
 
@@ -13,12 +13,12 @@ function fitted(text: string, maxBytes: number, step = 1000) {
 }
 
 describe('a body that is too large', () => {
-  it('an oversized body keeps whole list elements in order, and the fields around them', () => {
+  it('an oversized body keeps whole list elements in order, and the fields around them', async () => {
     const element = fc.oneof(
       fc.string({ unit: 'binary', maxLength: 30 }),
       fc.dictionary(fc.string(), fc.oneof(fc.string(), fc.array(fc.string()), fc.integer())),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(element, { maxLength: 60 }),
         fc.boolean(),

@@ -71,8 +71,7 @@ export class EventCounters {
     if (event.code === 'cycle-begun') increment(this.#cyclesByHost, event.host)
     if (event.code === 'cycle-would-begin') increment(this.#dryRunCyclesByHost, event.host)
     if (event.code === 'refused') {
-      const refusals = this.#refusalsByHost.get(event.host) ?? new Map<string, number>()
-      this.#refusalsByHost.set(event.host, refusals)
+      const refusals = this.#refusalsByHost.getOrInsertComputed(event.host, () => new Map<string, number>())
       for (const guard of event.guards ?? []) increment(refusals, guard)
     }
   }

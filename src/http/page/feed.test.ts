@@ -1,5 +1,5 @@
 import { Writable } from 'node:stream'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
 import { powerCyclingState } from '../../../test/faces/situation.ts'
@@ -85,7 +85,7 @@ test('a page ends up with the newest overview whichever updates and restarts it 
     asks: fc.boolean(),
     restart: fc.nat(5),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), (steps) => {
       let changes = new OverviewTracker()
       let page: Overview | undefined

@@ -142,7 +142,7 @@ export class AddressBook {
 
   #getEntry(name: string): Entry {
     const key = name.toLowerCase()
-    return this.#entries.get(key) ?? (this.#entries.set(key, {}).get(key) as Entry)
+    return this.#entries.getOrInsertComputed(key, () => ({}))
   }
 
   async #lookUp(name: string, entry: Entry): Promise<Resolution> {

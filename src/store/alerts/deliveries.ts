@@ -120,7 +120,7 @@ function listIncidentDeliveries(sql: AlertSql, incident: number, query: Delivery
  */
 export function listChannelQueues(sql: AlertSql): readonly ChannelQueue[] {
   const channels: string[] = []
-  for (let last = ''; ; ) {
+  for (let last = ''; ;) {
     const next: SQLOutputValue | undefined = sql.queryRow(SELECT_NEXT_CHANNEL, last)?.channel
     if (typeof next !== 'string') return channels.map((channel) => getChannelQueue(sql, channel))
     channels.push(next)

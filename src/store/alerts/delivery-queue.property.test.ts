@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   openAlertStore,
@@ -179,8 +179,8 @@ function compare(rows: AlertRows, model: Model): void {
   expect(rows.listExpiredDeliveries(10, 1_000)).toEqual(expired)
 }
 
-test('the queue matches a list model: ordered by priority and age, with no duplicate key in a channel', () => {
-  fc.assert(
+test('the queue matches a list model: ordered by priority and age, with no duplicate key in a channel', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const { alerts, database } = openInMemoryAlertStore()
       const model = new Model()

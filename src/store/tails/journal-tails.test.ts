@@ -1,7 +1,7 @@
 import { renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import {
   createStoreTempDirectory,
@@ -237,7 +237,7 @@ describe('journal tails', () => {
   })
 })
 
-test('the tails on disk and in memory agree regardless of when they are flushed', () => {
+test('the tails on disk and in memory agree regardless of when they are flushed', async () => {
   const node = fc.constantFrom(PVE1, PVE2)
   const step = fc.oneof(
     fc.record({ do: fc.constant('add' as const), node, boot: fc.constantFrom('a', 'b'), n: fc.nat(3) }),
@@ -246,7 +246,7 @@ test('the tails on disk and in memory agree regardless of when they are flushed'
     fc.record({ do: fc.constant('see' as const), node, n: fc.nat(9) }),
     fc.record({ do: fc.constant('flush' as const) }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
       const own = createStoreTempDirectory()
       const opened = openOrFail(own)

@@ -17,9 +17,7 @@ export class JournalTailTables {
   constructor(database: DatabaseSync) {
     const statements = new Map<string, ReturnType<DatabaseSync['prepare']>>()
     this.#prepare = (sql) => {
-      const statement = statements.get(sql) ?? database.prepare(sql)
-      statements.set(sql, statement)
-      return statement
+      return statements.getOrInsertComputed(sql, () => database.prepare(sql))
     }
   }
 

@@ -54,7 +54,7 @@ async function startInstance(name: string, etcd: Etcd) {
       expect(await daemon.reload()).toMatchObject({ ok: true })
     },
     async poll() {
-      for (const last = clock.polls + 3; clock.polls < last; ) await sleep(50)
+      for (const last = clock.polls + 3; clock.polls < last;) await sleep(50)
     },
   }
 }

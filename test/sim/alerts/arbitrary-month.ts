@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type Happening, MOODS, type Month } from './month.ts'
 
 const LENGTH_MIN = 30 * 24 * 60

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { openAlertStore, openInMemoryAlertStore } from '../../support/store/alerts/samples.ts'
 import { arbitraryMonth } from './arbitrary-month.ts'
@@ -12,7 +12,7 @@ const SEED = Number(process.env.SIM_SEED ?? 4711)
 
 test(`in ${RUNS} random months every alert is delivered once and in order, or becomes a dead letter`, async () => {
   await fc.assert(
-    fc.asyncProperty(arbitraryMonth, async (month) => {
+    fc.property(arbitraryMonth, async (month) => {
       const { database } = openInMemoryAlertStore()
       const { wrong } = await liveMonth(month, () => openAlertStore(database).alerts)
       database.close()

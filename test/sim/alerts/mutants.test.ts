@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { InboxItem } from '../../../src/core/alert-catalog/types.ts'
 import type { AlertRows, AlertStore } from '../../../src/ports/alert-store.ts'
@@ -49,7 +49,7 @@ const MUTANTS: Record<string, Flaw> = {
 
 test.each(Object.entries(MUTANTS))('the simulation detects the mutant: %s', async (_, flaw) => {
   let noticed = 0
-  for (const month of fc.sample(arbitraryMonth, { numRuns: MAX_MONTHS, seed: SEED })) {
+  for (const month of await fc.sample(arbitraryMonth, { numRuns: MAX_MONTHS, seed: SEED })) {
     const store = flaw(new MemoryAlertStore())
     const { wrong } = await liveMonth(month, () => store)
     noticed += wrong.length

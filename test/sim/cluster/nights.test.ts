@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { arbitraryClusterNight } from '../arbitrary-night.ts'
 import { liveThrough } from '../night.ts'
@@ -7,9 +7,9 @@ import { liveThrough } from '../night.ts'
 const RUNS = Math.ceil(Number(process.env.SIM_RUNS ?? 1_200) / 4)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 
-test(`in ${RUNS} random nights of a cluster every step is safe, and every host is healthy in the end`, () => {
+test(`in ${RUNS} random nights of a cluster every step is safe, and every host is healthy in the end`, async () => {
   let recovered = 0
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryClusterNight, (night) => {
       const sim = liveThrough(night)
       if (sim.has('host-recovered')) recovered += 1

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Core } from '../core.ts'
 import { PowerNight } from './power-night.ts'
 import type { GuestSpec, HostSpec } from './world-spec.ts'

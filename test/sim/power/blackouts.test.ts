@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { mustKeepHaDisarmed } from '../../../src/core/queries/plan-progress.ts'
 import { arbitrarySite, begin } from './arbitrary-site.ts'
@@ -147,8 +147,8 @@ const arbitraryBlackout = fc.record({
 
 test(
   'after a total blackout at any moment nothing is shut down on mains, and everything is back in the morning',
-  () => {
-    fc.assert(
+  async () => {
+    await fc.assert(
       fc.property(arbitrarySite, arbitraryBlackout, (spec, blackout) => {
         const site = begin(spec)
         site.world.mains(false)

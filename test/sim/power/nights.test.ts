@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { IS_SAMPLED } from '../../support/sampling.ts'
 import { arbitrarySite, begin, suffer } from './arbitrary-site.ts'
@@ -8,8 +8,8 @@ import { trouble } from './morning.ts'
 const RUNS = Number(process.env.SIM_RUNS ?? (IS_SAMPLED ? 25 : 80))
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 
-test('whatever happens in a night of power failures, everything is back in the morning', () => {
-  fc.assert(
+test('whatever happens in a night of power failures, everything is back in the morning', async () => {
+  await fc.assert(
     fc.property(arbitrarySite, (site) => {
       const night = begin(site)
       suffer(night, site.mishaps)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { arbitrarySite, begin, type Site } from './arbitrary-site.ts'
 import { HOUR } from './story.ts'
@@ -37,9 +37,9 @@ function play(spec: Site, { batteryS, orders, restartAtS, upsdLostAtS }: Failure
 
 test(
   'postponing never makes a host lose power that would have shut down cleanly',
-  () => {
+  async () => {
     let accepted = 0
-    fc.assert(
+    await fc.assert(
       fc.property(arbitrarySite, arbitraryFailure, (spec, failure) => {
         const { crashed, wasPostponed } = play(spec, failure)
         if (wasPostponed) accepted += 1

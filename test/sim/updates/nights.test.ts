@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { hasUpdateStopped } from '../../../src/core/queries/active-update.ts'
 import type { Action } from '../../../src/lab/world/index.ts'
@@ -57,9 +57,9 @@ const arbitraryNight = fc.record({
 
 test(
   'after any night of updates everything runs again, or a person is alerted and nothing more is changed',
-  () => {
+  async () => {
     const mornings = { ended: 0, stopped: 0 }
-    fc.assert(
+    await fc.assert(
       fc.property(arbitraryNight, ({ nodes, ceph, onHungReboot, mishaps }) => {
         const qdevice = nodes % 2 === 0 ? ({ algorithm: 'ffsplit', host: 'qnetd' } as const) : undefined
         const batteryWattHours = mishaps.some(({ what }) => what === 'mains fails') ? 500 : undefined

@@ -124,9 +124,7 @@ export class FieldFilter {
 
   #count(kind: string, value: string): string {
     const key = `${kind} ${value}`
-    const count = this.#ids.get(key) ?? String(this.#ids.size + 1)
-    this.#ids.set(key, count)
-    return count
+    return this.#ids.getOrInsertComputed(key, () => String(this.#ids.size + 1))
   }
 
   #withoutLongSecrets(text: string): string {

@@ -82,12 +82,9 @@ const responseCacheByBatch = new WeakMap<object, Map<string, ReturnType<ApiGette
  * the cluster's HA rules again for every guest.
  */
 function withBatchCache(batch: object, get: ApiGetter): ApiGetter {
-  const responses = responseCacheByBatch.get(batch) ?? new Map<string, ReturnType<ApiGetter>>()
-  responseCacheByBatch.set(batch, responses)
+  const responses = responseCacheByBatch.getOrInsertComputed(batch, () => new Map<string, ReturnType<ApiGetter>>())
   return (path) => {
-    const response = responses.get(path) ?? get(path)
-    responses.set(path, response)
-    return response
+    return responses.getOrInsertComputed(path, () => get(path))
   }
 }
 

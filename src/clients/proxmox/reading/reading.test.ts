@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseCephStatus } from '../../../core/cluster/ceph-status.ts'
 import { parseTaskList } from '../../../core/cluster/task-log.ts'
@@ -21,7 +21,7 @@ import { readKernels, readPendingUpdates, readProxmoxUpdates } from './updates.t
 import { readVersion } from './version.ts'
 import { readVotes } from './votes.ts'
 
-test('no parser throws on arbitrary input', () => {
+test('no parser throws on arbitrary input', async () => {
   const readers = [
     parseCephStatus,
     readCertificates,
@@ -64,7 +64,7 @@ test('no parser throws on arbitrary input', () => {
     'State',
   ]
   const row = fc.dictionary(fc.constantFrom(...keys, 'ip-addresses', 'result'), fc.jsonValue())
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.jsonValue(), row, fc.array(row)), (data) => {
       for (const read of readers) read(data)
     }),
@@ -359,9 +359,9 @@ describe('a journal', () => {
     expect(readJournal(JSON.stringify({ data: [start] }), 0)).toMatchObject({ lines: [], startCursor: start })
   })
 
-  test('a journal that is cut at any position yields only complete lines and its end', () => {
+  test('a journal that is cut at any position yields only complete lines and its end', async () => {
     const line = fc.oneof(fc.string(), fc.constantFrom('a", "b', '\\', '\\"', '","', '"]', 'x\\","y', '"'))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(line, { maxLength: 8 }), fc.nat(), (lines, at) => {
         const answer = JSON.stringify({ data: [start, ...lines, end], success: 1 })
         const cut = at % answer.length

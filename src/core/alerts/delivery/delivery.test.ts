@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { AlertEvent, AlertEventKind, Incident } from '../../alert-catalog/types.ts'
 import { describeDeliveryDelay } from './compose.ts'
@@ -48,11 +48,11 @@ test('firing alerts are sent first by severity, then resolutions, then digests, 
 })
 
 describe('chunks', () => {
-  test('chunks respect the size limit, lose no event, and keep the events of an incident together', () => {
+  test('chunks respect the size limit, lose no event, and keep the events of an incident together', async () => {
     const events = fc.array(fc.tuple(fc.nat(30), fc.constantFrom<AlertEventKind>('firing', 'resolved', 'escalated')), {
       maxLength: 120,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(events, fc.integer({ min: 1, max: 10 }), (pairs, max) => {
         const given = pairs.map(([incident, kind]) => event(incident, kind))
         const chunks = chunkEventsByIncident(given, max)
@@ -145,8 +145,8 @@ describe('channel rate limits', () => {
     expect(msUntilNextToken(bucket, rate, 60_000)).toBe(0)
   })
 
-  test('the rate limit is never exceeded, whatever the timing of the requests', () => {
-    fc.assert(
+  test('the rate limit is never exceeded, whatever the timing of the requests', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(3_000), { maxLength: 100 }), (steps) => {
         let bucket = createFullBucket(rate, 0)
         let nowMs = 0

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Delivery } from '../../alert-catalog/types.ts'
 import { type AttemptResult, applyAttempt, MAX_DELIVERY_WAIT_MS, retryBackoffMs } from './outcome.ts'
@@ -105,7 +105,7 @@ describe('delivery attempts', () => {
     expect(stuck.failures).toBe(2)
   })
 
-  test('a delivery is never lost: it is delivered, queued for a retry, or dead with a reason', () => {
+  test('a delivery is never lost: it is delivered, queued for a retry, or dead with a reason', async () => {
     const tried = fc.oneof(
       fc.constant<AttemptResult>({ ok: true }),
       fc.record({
@@ -117,7 +117,7 @@ describe('delivery attempts', () => {
         progress: fc.option(fc.string(), { nil: undefined }),
       }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(tried, fc.boolean(), fc.nat(50), fc.nat(50), (outcome, plain, attempts, failures) => {
         const { delivery: next, pauseMs } = afterOne(outcome as AttemptResult, delivery({ plain, attempts }), failures)
         expect(['delivered', 'queued', 'dead']).toContain(next.state)

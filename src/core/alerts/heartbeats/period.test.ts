@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { appendInterval, estimatePeriodMs, MAX_STORED_INTERVALS, recordIntervalAfterOutage } from './period.ts'
 
@@ -38,14 +38,14 @@ describe('period estimation', () => {
     expect(appendInterval(times(MAX_STORED_INTERVALS, 1), 2)).toEqual([...times(MAX_STORED_INTERVALS - 1, 1), 2])
   })
 
-  test('the period is found despite jitter and lost heartbeats, in any order', () => {
+  test('the period is found despite jitter and lost heartbeats, in any order', async () => {
     const period = fc.integer({ min: 60_000, max: 3_600_000 })
     // Each interval has a deviation in percent, and a flag for whether the heartbeat in its middle was lost.
     const course = fc.array(fc.record({ off: fc.integer({ min: -10, max: 10 }), lost: fc.boolean() }), {
       minLength: 7,
       maxLength: MAX_STORED_INTERVALS,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(period, course, (ms, steps) => {
         const maxLost = Math.floor(steps.length / 3)
         let lost = 0
@@ -60,8 +60,8 @@ describe('period estimation', () => {
     )
   })
 
-  test('the period is always a sum of observed intervals, and never exceeds the longest plausible one', () => {
-    fc.assert(
+  test('the period is always a sum of observed intervals, and never exceeds the longest plausible one', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 1, max: 86_400_000 }), { maxLength: MAX_STORED_INTERVALS }),
         (intervals) => {

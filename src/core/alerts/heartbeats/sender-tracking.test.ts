@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { addMs, type Instant } from '../../time.ts'
 import { computeFingerprint } from '../fingerprint.ts'
@@ -326,8 +326,8 @@ describe('arbitrary sender behaviour', () => {
     expect(alertsOf(run(SITE, beats, 387_003 + 3 * 45_866, undefined, 4_300))).toEqual(['firing HeartbeatMissing'])
   })
 
-  test('a lost heartbeat, jitter and duplicates never cause an alert, but a real stop does so in time', () => {
-    fc.assert(
+  test('a lost heartbeat, jitter and duplicates never cause an alert, but a real stop does so in time', async () => {
+    await fc.assert(
       fc.property(period, slots, (ms, course) => {
         const beats = beatsOf(ms, course)
         const lastMs = Math.max(...beats)
@@ -344,8 +344,8 @@ describe('arbitrary sender behaviour', () => {
     )
   })
 
-  test('after three regular heartbeats, a stop is detected within about three periods', () => {
-    fc.assert(
+  test('after three regular heartbeats, a stop is detected within about three periods', async () => {
+    await fc.assert(
       fc.property(period, fc.integer({ min: 3, max: 30 }), (ms, count) => {
         const living = run(SITE, every(ms, count), ms * (count - 1), undefined, ms)
         const known = ms * (count - 1) >= 90_000

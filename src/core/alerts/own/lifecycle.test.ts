@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { ahead, HOUR, MINUTE, SECOND } from '../../../../test/faces/clock.ts'
 import { hostNow } from '../../../../test/faces/situation.ts'
@@ -244,9 +244,9 @@ const steps = fc.array(
   { maxLength: 40 },
 )
 
-test('for any sequence of events, an alert alternates between firing and resolved, never resolves early, and ends up correct', () => {
+test('for any sequence of events, an alert alternates between firing and resolved, never resolves early, and ends up correct', async () => {
   const { keepFiringMs } = BUILT_IN_ALERTS.ProxmoxHostDown
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (story) => {
       const rig = new Rig()
       const statuses: string[] = []

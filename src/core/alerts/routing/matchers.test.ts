@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { getMatchLabels, type Matcher, matches, matchesAll, parseMatcher } from './matchers.ts'
 
@@ -59,8 +59,8 @@ describe('a matcher', () => {
     expect(parseMatcher(text)).toEqual({ ok: false, sentence })
   })
 
-  test('a quoted matcher value can contain any text', () => {
-    fc.assert(
+  test('a quoted matcher value can contain any text', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom('a', '"', '\\', '\n', 'ü', '🚨', ' ', '=', 'n') }), (value) => {
         const quoted = value.replace(/[\\"]/g, String.raw`\$&`).replaceAll('\n', String.raw`\n`)
         const matcher = read(`label="${quoted}"`)
@@ -70,9 +70,9 @@ describe('a matcher', () => {
     )
   })
 
-  test('matching never throws, and a negated matcher returns the opposite result', () => {
+  test('matching never throws, and a negated matcher returns the opposite result', async () => {
     const text = fc.stringMatching(/^[a-c]{1,3}[=!~]{1,2}.{0,12}$/)
-    fc.assert(
+    await fc.assert(
       fc.property(text, fc.dictionary(fc.constantFrom('a', 'b', 'c'), fc.string()), (words, labels) => {
         const parsed = parseMatcher(words)
         if (!parsed.ok) return

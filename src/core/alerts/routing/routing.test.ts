@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { DEFAULT_ALERT_POLICY, DEFAULT_RECEIVER } from '../../../../test/support/config/defaults.ts'
 import type { AlertPolicy, RoutePolicy } from '../policy.ts'
@@ -115,9 +115,9 @@ describe('quiet hours', () => {
     expect(isDeferredByQuietHours(undefined, 'info', 0)).toBe(false)
   })
 
-  test('quiet hours end at the start of the next matching minute, within a day', () => {
+  test('quiet hours end at the start of the next matching minute, within a day', async () => {
     const minute = fc.integer({ min: 0, max: 1_439 })
-    fc.assert(
+    await fc.assert(
       fc.property(minute, minute, fc.integer({ min: 0, max: 59_999 }), (now, to, ms) => {
         const nowMs = now * 60_000 + ms
         const endMs = nextTimeOfDayMs(to, now, nowMs)

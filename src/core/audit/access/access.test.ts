@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { accessFindings } from '../access-findings.ts'
 import { FEATURES, oldestMajorVersion, PROXMOX_FEATURES } from './features.ts'
@@ -62,8 +62,8 @@ describe('the privileges of the features', () => {
     expect(need?.anyOf[0]).toBe(privileges[0])
   })
 
-  it('the role commands grant the privileges of any set of features, and nothing else that is dangerous', () => {
-    fc.assert(
+  it('the role commands grant the privileges of any set of features, and nothing else that is dangerous', async () => {
+    await fc.assert(
       fc.property(fc.subarray([...PROXMOX_FEATURES]), fc.constantFrom(7, 8, 9), (more, major) => {
         const features = PROXMOX_FEATURES.filter((each) => each === 'views' || more.includes(each))
         const had = afterwards(buildRoleCommands(request(features, major)))

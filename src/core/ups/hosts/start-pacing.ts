@@ -79,8 +79,7 @@ const startupProgressByUps = memoizeByIdentity(
     >()
     for (const host of Object.values(hosts)) {
       for (const unit of host.hostPlan.units) {
-        const starts = found.get(unit) ?? { hostCount: 0, startedHosts: [] }
-        found.set(unit, starts)
+        const starts = found.getOrInsertComputed(unit, () => ({ hostCount: 0, startedHosts: [] }))
         starts.hostCount += 1
         if (!isIdle(host)) {
           if (hasStartAttempt(host) || host.switchedOnAt !== undefined) starts.startedHosts.push(host)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { sampleAlert, sampleMessage } from '../../../../test/support/drivers/channels/sample-message.ts'
 import { computeFingerprint } from '../../../core/alerts/fingerprint.ts'
@@ -14,9 +14,9 @@ const only = (message: Parameters<typeof sampleMessage>[0], options = OPTIONS) =
 }
 
 describe('labels', () => {
-  it('valid labels and their fingerprint pass through unchanged', () => {
+  it('valid labels and their fingerprint pass through unchanged', async () => {
     const name = fc.stringMatching(/^[A-Za-z_][A-Za-z0-9_]{0,20}$/)
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.dictionary(name, fc.string({ unit: fc.constantFrom(...'aB1_"\\\n=, ä🔥'), minLength: 1, maxLength: 20 }), {
           maxKeys: 8,
@@ -29,7 +29,7 @@ describe('labels', () => {
     )
   })
 
-  it('invalid label names are sanitized without losing a value', () => {
+  it('invalid label names are sanitized without losing a value', async () => {
     expect(sanitizeLabels({ 'a.b': '1', a_b: '2', 'a-b': '3', '1': '4', '': '5', ü: '6', empty: '' })).toEqual({
       a_b: '2',
       a_b_2: '1',
@@ -38,7 +38,7 @@ describe('labels', () => {
       _: '5',
       __2: '6',
     })
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.dictionary(fc.string({ unit: fc.constantFrom(...'aB1_.-"ä🔥') }), fc.string({ minLength: 1 })),
         (labels) => {

@@ -1,7 +1,7 @@
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { z } from 'zod'
 import { expectFailure, neverAborted } from '../../../../test/support/drivers/channels/faults.ts'
@@ -100,15 +100,15 @@ describe('a program that works', () => {
 })
 
 describe('the variables', () => {
-  it('the variables contain no NUL byte and fit the size limit for any message', () => {
-    fc.assert(
+  it('the variables contain no NUL byte and fit the size limit for any message', async () => {
+    await fc.assert(
       fc.property(hostileMessage, (message) => {
         for (const value of Object.values(buildMessageEnv(message))) {
           expect(value).not.toContain('\0')
           expect(Buffer.byteLength(value)).toBeLessThanOrEqual(32 * 1024)
         }
       }),
-      { numRuns: 100, interruptAfterTimeLimit: 30_000 },
+      { numRuns: 100 },
     )
   })
 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { MARKUP_INJECTIONS } from '../../../../test/support/drivers/channels/markup.ts'
 import {
@@ -23,8 +23,8 @@ function shownAs(text: string): string {
 }
 
 describe('the posts of a message', () => {
-  it('Discord posts respect every limit, keep all alerts in order and are the same when resumed', () => {
-    fc.assert(
+  it('Discord posts respect every limit, keep all alerts in order and are the same when resumed', async () => {
+    await fc.assert(
       fc.property(numberedMessage, fc.boolean(), (message, isPlainText) => {
         const parts = [...splitIntoPosts(0, { message, isPlainText, mention: MENTION })]
         expect(parts.length).toBeGreaterThan(0)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, it } from 'vitest'
 import { never, openWebhook, refusalIn, type WebhookBench } from '../../../../test/sockets/discord-webhook.ts'
 import {
@@ -111,7 +111,7 @@ describe('messages of every kind', () => {
     const { manners, send } = await bench()
     let seen = 0
     await fc.assert(
-      fc.asyncProperty(numberedMessage, fc.boolean(), async (message, isPlainText) => {
+      fc.property(numberedMessage, fc.boolean(), async (message, isPlainText) => {
         expect(await send({ message, isPlainText })).toMatchObject({ ok: true })
         expect(findAlertMarkers(manners.messages.slice(seen))).toEqual(message.alerts.map((_, nth) => alertMarker(nth)))
         seen = manners.messages.length

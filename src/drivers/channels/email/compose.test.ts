@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { parseMail } from '../../../../test/peers/mail.ts'
 import { sampleAlert, sampleMessage } from '../../../../test/support/drivers/channels/sample-message.ts'
@@ -129,7 +129,7 @@ describe('untrusted text', () => {
     const names = (await mailOf(sampleMessage())).headers.map(([name]) => name)
     const text = fc.string({ unit: 'binary', maxLength: 300 })
     await fc.assert(
-      fc.asyncProperty(text, text, text, async (title, summary, value) => {
+      fc.property(text, text, text, async (title, summary, value) => {
         const alerts = [sampleAlert({ summary, labels: { [title]: value } })]
         const mail = await mailOf(sampleMessage({ title, sender: value, alerts }))
         expect(mail.headers.map(([name]) => name)).toEqual(names)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, it } from 'vitest'
 import { expectFailure, FAULTS, neverAborted } from '../../../../test/support/drivers/channels/faults.ts'
 import { hostileMessage, missingAlertIndexes } from '../../../../test/support/drivers/channels/hostile-message.ts'
@@ -105,7 +105,7 @@ describe('a message', () => {
   it("both Gotify forms respect the server's limits and lose no alert", async () => {
     const { manners, send } = await lab()
     await fc.assert(
-      fc.asyncProperty(hostileMessage, fc.boolean(), async (message, isPlainText) => {
+      fc.property(hostileMessage, fc.boolean(), async (message, isPlainText) => {
         manners.messages.length = 0
         expect(await send({ message, isPlainText })).toMatchObject({ ok: true })
         expect(

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { createServer, type Server } from 'node:https'
 import type { AddressInfo } from 'node:net'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, it } from 'vitest'
 import { selfSigned } from '../../../../test/sockets/certificate.ts'
 import { expectFailure, FAULTS, neverAborted } from '../../../../test/support/drivers/channels/faults.ts'
@@ -191,7 +191,7 @@ describe('a message', () => {
   it("both ntfy forms respect the server's limits and lose no alert", async () => {
     const { manners, send } = await lab({ titleLimit: 250 })
     await fc.assert(
-      fc.asyncProperty(hostileMessage, fc.boolean(), async (message, isPlainText) => {
+      fc.property(hostileMessage, fc.boolean(), async (message, isPlainText) => {
         manners.messages.length = 0
         expect(await send({ message, isPlainText })).toMatchObject({ ok: true })
         const sent = manners.messages.map(({ message }) => message)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { MARKUP_INJECTIONS } from '../../../../test/support/drivers/channels/markup.ts'
 import { numberedMessage } from '../../../../test/support/drivers/channels/numbered-message.ts'
@@ -10,8 +10,8 @@ import { splitIntoSlackPosts } from './layout.ts'
 const MENTION = Array.from({ length: 10 }, (_, nth) => `group:S12345678901234567${nth}`)
 
 describe('the posts of a message', () => {
-  it('Slack posts respect every limit and are the same when resumed', () => {
-    fc.assert(
+  it('Slack posts respect every limit and are the same when resumed', async () => {
+    await fc.assert(
       fc.property(numberedMessage, fc.boolean(), (message, isPlainText) => {
         const parts = [...splitIntoSlackPosts(0, { message, isPlainText, mention: MENTION })]
         let from = 0

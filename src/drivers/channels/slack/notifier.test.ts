@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, it } from 'vitest'
 import { FAULTS, neverAborted } from '../../../../test/support/drivers/channels/faults.ts'
 import {
@@ -98,7 +98,7 @@ describe('a message', () => {
   it('Slack accepts any message, with every alert once and in order', async () => {
     const { manners, send } = await bench()
     await fc.assert(
-      fc.asyncProperty(numberedMessage, fc.boolean(), async (message, isPlainText) => {
+      fc.property(numberedMessage, fc.boolean(), async (message, isPlainText) => {
         manners.messages.length = 0
         expect(await send({ message, isPlainText })).toEqual({ ok: true })
         expect(findAlertMarkers(manners.messages.map(({ visibleTexts }) => visibleTexts))).toEqual(

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { MARKUP_INJECTIONS } from '../../../../test/support/drivers/channels/markup.ts'
 import {
@@ -19,8 +19,8 @@ function shownBy({ text, parse_mode }: Post): string {
 }
 
 describe('the posts of a message', () => {
-  it('Telegram posts respect the limit, keep all alerts in order and are the same when resumed', () => {
-    fc.assert(
+  it('Telegram posts respect the limit, keep all alerts in order and are the same when resumed', async () => {
+    await fc.assert(
       fc.property(numberedMessage, fc.boolean(), (message, plain) => {
         const parts = [...splitIntoTelegramPosts(0, message, plain)]
         let from = 0

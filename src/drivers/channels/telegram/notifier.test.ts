@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, it } from 'vitest'
 import { FAULTS, neverAborted } from '../../../../test/support/drivers/channels/faults.ts'
 import {
@@ -131,7 +131,7 @@ describe('a message', () => {
     const { manners, send } = await bench()
     let seen = 0
     await fc.assert(
-      fc.asyncProperty(numberedMessage, fc.boolean(), async (message, isPlainText) => {
+      fc.property(numberedMessage, fc.boolean(), async (message, isPlainText) => {
         expect(await send({ message, isPlainText })).toMatchObject({ ok: true })
         const sent = manners.messages.slice(seen)
         seen = manners.messages.length

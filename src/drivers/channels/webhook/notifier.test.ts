@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, it } from 'vitest'
 import { expectFailure, FAULTS, neverAborted } from '../../../../test/support/drivers/channels/faults.ts'
 import { hostileMessage } from '../../../../test/support/drivers/channels/hostile-message.ts'
@@ -120,7 +120,7 @@ describe('a message', () => {
       signingSecret: new InMemorySecret('k'),
     }))
     await fc.assert(
-      fc.asyncProperty(hostileMessage, fc.boolean(), async (message, isPlainText) => {
+      fc.property(hostileMessage, fc.boolean(), async (message, isPlainText) => {
         manners.deliveries.clear()
         expect(await send({ message, isPlainText })).toEqual({ ok: true })
         const alerts = manners.deliveries.get(message.key)?.payload.alerts as { summary: string }[]

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { planFping } from './fping-plan.ts'
 
@@ -44,8 +44,8 @@ describe('the pace of a round', () => {
     expect(planFping(3, 3000, [2, 2], 1500)).toBeUndefined()
   })
 
-  test('a plan always fits its budget without replies, and waits at least half the timeout', () => {
-    fc.assert(
+  test('a plan always fits its budget without replies, and waits at least half the timeout', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 100_000 }),
         fc.integer({ min: 200, max: 20_000 }),

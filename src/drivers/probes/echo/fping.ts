@@ -159,7 +159,7 @@ const isNotInstalled = ({ termination }: ChildOutcome) =>
 /** Parses lines of the form `ADDRESS : 0.04` and `ADDRESS : -`, which fping pads to align the colons. */
 export function parseFpingSummary(stderr: string): Map<string, number> {
   const answeredMs = new Map<string, number>()
-  for (let start = 0; start < stderr.length; ) {
+  for (let start = 0; start < stderr.length;) {
     let end = stderr.indexOf('\n', start)
     if (end === -1) end = stderr.length
     const colon = stderr.indexOf(' : ', start)
@@ -179,7 +179,7 @@ export function parseFpingStatusLines(stdout: string): {
 } {
   const rttMsByAddress = new Map<string, number>()
   const unansweredAddresses = new Set<string>()
-  for (let start = 0; start < stdout.length; ) {
+  for (let start = 0; start < stdout.length;) {
     let end = stdout.indexOf('\n', start)
     if (end === -1) end = stdout.length
     const spaceIndex = stdout.indexOf(' ', start)

@@ -139,8 +139,7 @@ export class ButtonService {
     for (const channel of channels) {
       const reader = this.#findReader(channel)
       if (reader === undefined) continue
-      const listener = this.#listeners.get(channel) ?? this.#createListener(channel, reader)
-      this.#listeners.set(channel, listener)
+      const listener = this.#listeners.getOrInsertComputed(channel, () => this.#createListener(channel, reader))
       listener.start(keys.some((key) => key.channel === channel && key.endedMs === undefined))
     }
   }

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { hasMissedPushDeadline } from '../../../../test/support/emulators/heartbeats/uptime-kuma.ts'
 import { FakeSender } from '../../../../test/support/engine/alerting/heartbeats/fake-sender.ts'
@@ -350,7 +350,7 @@ test('heartbeats are always sequential, at most five per minute, and end with th
     tookMs: fc.constantFrom(0, 100, 8_000),
   })
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(step, { minLength: 1, maxLength: 40 }),
       fc.integer({ min: 12_000, max: 120_000 }),
       async (steps, everyMs) => {

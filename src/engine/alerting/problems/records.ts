@@ -64,9 +64,7 @@ const SNAPSHOT_CACHE_MS = 1_000
 const snapshotCache = new WeakMap<ProblemContext['state'], SiteSnapshot>()
 
 function getRecordCache(tx: AlertTransaction): Map<number, ProblemRecord> {
-  const cache = recordCaches.get(tx) ?? new Map(readRecords(tx.rows).map((record) => [record.key, record]))
-  recordCaches.set(tx, cache)
-  return cache
+  return recordCaches.getOrInsertComputed(tx, () => new Map(readRecords(tx.rows).map((record) => [record.key, record])))
 }
 
 export function readRecords(rows: AlertRows, kind: 'problem' | 'past-problem' = 'problem'): readonly ProblemRecord[] {

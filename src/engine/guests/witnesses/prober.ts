@@ -66,8 +66,7 @@ export class WitnessProber implements HostProber {
       const stored = findWitnessesToAsk(state, host, hosts !== undefined, now)
       const cluster = stored && this.#deps.getCluster(host.cluster)
       if (stored === undefined || cluster === undefined) return []
-      const model = models.get(host.cluster) ?? cluster.model()
-      models.set(host.cluster, model)
+      const model = models.getOrInsertComputed(host.cluster, () => cluster.model())
       const witnesses = selectValid(stored, model, cluster.applications.listTakenAddresses(model))
       return witnesses.length === 0 ? [] : { host: host.name, witnesses }
     })
@@ -86,8 +85,7 @@ export class WitnessProber implements HostProber {
       return { witness, target: { id: `guests/${index}`, address, settings: settings.data } }
     })
     if (requests.length === 0) return []
-    const probe = this.#probes.get(kind) ?? drivers[kind].create()
-    this.#probes.set(kind, probe)
+    const probe = this.#probes.getOrInsertComputed(kind, () => drivers[kind].create())
     const targets = requests.map(({ target }) => target)
     const results = await runProbeWithDeadline(probe, targets, deadlineMs, signal)
     return requests.flatMap(({ witness }, index) => {

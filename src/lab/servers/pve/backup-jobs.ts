@@ -45,8 +45,10 @@ const schedulers = new WeakMap<Cluster, { lastCheckedAtMs: number; readonly arch
  */
 export function runBackupJobs(context: SchedulerContext): readonly Task[] {
   const { world, cluster, wallClock } = context
-  const scheduler = schedulers.get(cluster) ?? { lastCheckedAtMs: world.nowMs, archive: generatePastRuns(context) }
-  schedulers.set(cluster, scheduler)
+  const scheduler = schedulers.getOrInsertComputed(cluster, () => ({
+    lastCheckedAtMs: world.nowMs,
+    archive: generatePastRuns(context),
+  }))
   for (const job of cluster.backupJobs) {
     const dueMs = wallClock.toLabMs(lastBackupRunMs(job.schedule, wallClock.toUnixMs(world.nowMs)))
     if (job.enabled === false || dueMs <= scheduler.lastCheckedAtMs || cluster.backupFault === 'miss') continue

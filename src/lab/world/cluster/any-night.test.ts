@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   type Action,
@@ -41,8 +41,8 @@ const night = fc.array(
 
 test('after any sequence of faults, at most one partition has quorum, no guest runs on a dead node, and the cluster settles', {
   timeout: 3_600_000,
-}, () => {
-  fc.assert(
+}, async () => {
+  await fc.assert(
     fc.property(night, (steps) => {
       const world = createWorld(homeLabWithCluster())
       const cluster = world.clusters[0]!

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { oneLine, severityLabel, titleContainsSummary } from '../../../../src/drivers/channels/format.ts'
 import type { Message, MessageAlert } from '../../../../src/ports/notifier.ts'
 

@@ -1,4 +1,4 @@
-import type fc from 'fast-check'
+import type * as fc from 'fast-check'
 import type { Message } from '../../../../src/ports/notifier.ts'
 import { hostileMessage } from './hostile-message.ts'
 

@@ -5,7 +5,6 @@ import {
   generateKeyPair,
   hash,
   type KeyObject,
-  type KeyPairKeyObjectResult,
   privateDecrypt,
 } from 'node:crypto'
 import { promisify } from 'node:util'
@@ -25,6 +24,8 @@ import {
   type StepResult,
   type TransportContext,
 } from './session.ts'
+
+type KeyPair = { readonly publicKey: KeyObject; readonly privateKey: KeyObject }
 
 const HEADERS: Headers = { 'Content-Type': 'application/json', Accept: 'application/json', requestByApp: 'true' }
 
@@ -62,7 +63,7 @@ export function aesHandshake(
   { endpoint, account }: TransportContext,
   { mayRevealPassword }: { mayRevealPassword: boolean },
 ): Handshake {
-  let keyPair: KeyPairKeyObjectResult | undefined
+  let keyPair: KeyPair | undefined
   return async (signal) => {
     keyPair ??= await promisify(generateKeyPair)('rsa', { modulusLength: 1024 })
     for (const params of buildLoginCandidates(account, mayRevealPassword)) {
@@ -94,11 +95,7 @@ function buildLoginCandidates(account: KasaAccount, mayRevealPassword: boolean):
   })
 }
 
-async function openTunnel(
-  endpoint: Endpoint,
-  keyPair: KeyPairKeyObjectResult,
-  signal: AbortSignal,
-): Promise<StepResult<Tunnel>> {
+async function openTunnel(endpoint: Endpoint, keyPair: KeyPair, signal: AbortSignal): Promise<StepResult<Tunnel>> {
   const der = keyPair.publicKey.export({ type: 'spki', format: 'der' }).toString('base64')
   const params = { key: `-----BEGIN PUBLIC KEY-----\n${der}\n-----END PUBLIC KEY-----\n` }
   const reply = await post(

@@ -208,7 +208,7 @@ export class ScriptedDevice {
 
   #onLegacy(socket: Socket): void {
     let received: Buffer = Buffer.alloc(0)
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       received = Buffer.concat([received, chunk])
       const frame = readFrame(received, 65_536)
       if (frame.kind !== 'complete') return

@@ -69,7 +69,7 @@ export class XorTransport implements Transport {
       wasSent = true
       socket.write(xorFrame(payload))
     })
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       received = Buffer.concat([received, chunk])
       const frame = readFrame(received, MAX_REPLY_BYTES)
       if (frame.kind === 'oversized')
