@@ -1,7 +1,7 @@
 import type { GuardCode, Hold } from '../codes.ts'
 import { describeLookalikeGuests, getDependencies, listServices, runsWatchdog } from '../dependencies/queries.ts'
 import { formatList } from '../format.ts'
-import { findPresence } from '../power/presence/presence.ts'
+import { findPresence, type Presence } from '../power/presence/presence.ts'
 import { requestsForTarget } from '../power/requests.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
@@ -150,6 +150,9 @@ export function adviseOnLockout(state: State, host: string): Advice {
   return withPreface(state.hosts[host]?.lockout?.sentence ?? '', adviseOnGuards(state, host, ['cycle-limit']))
 }
 
+const isPastReboot = (presence: Presence | undefined) =>
+  presence?.firmwareUntil !== undefined && presence.rebootsUntil === undefined
+
 /** Joins the guards' clauses, which complete "The host will not be power-cycled because ...". */
 export function formatReasons(state: State, host: string, codes: readonly GuardCode[]): string {
   const policy = getPolicyIndex(state.policy).host(host)
@@ -158,6 +161,7 @@ export function formatReasons(state: State, host: string, codes: readonly GuardC
     if (hasGuestReply && (code === 'host-alive' || code === 'wedged')) return 'its guests are running'
     if (code === 'power-device-unreachable' && policy && findHubLostInCut(state, policy))
       return 'its power device runs on it and could not turn it on again'
+    if (code === 'rebooting' && isPastReboot(findPresence(state, host))) return 'it may be updating its firmware'
     const presence = code === 'shut-down' ? findPresence(state, host) : undefined
     return (presence && describeDoubt(presence)) ?? GUARD_REASON_CLAUSES[code]
   })

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { explainHost } from '../../../../src/core/recovery/explain.ts'
 import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { MINUTE } from '../../setup.ts'
@@ -150,6 +151,8 @@ test.each([
 test('the hour for a firmware update outlasts a restart of the watchdog, and does not begin again', async () => {
   const { site, wait, cuts } = await rebootIntoInstaller()
   await wait(20)
+  const { daemon } = site.watchdog
+  expect(explainHost(daemon.state(), 'pve1', daemon.now()).next.sentence).toContain('may be updating its firmware')
   void site.watchdog.terminate()
   expect(await wait(39, () => cuts().length > 0)).toBe(false)
   expect(await wait(3, () => cuts().length > 0)).toBe(true)
