@@ -59,7 +59,14 @@ function build(kubectl, folder) {
   const path = tooOld.includes(kubectl) ? folder.replace(home, translated) : folder
   const { stdout, stderr, status } = spawnSync(kubectl, ['kustomize', path], { encoding: 'utf8' })
   expect({ stderr, status }).toEqual({ stderr: '', status: 0 })
-  return parseAllDocuments(stdout).map((document) => document.toJS())
+  return parseAllDocuments(stdout).map((document) => unfoldSecret(document.toJS()))
+}
+
+/** Kustomize folds long base64 values. The API server ignores those line breaks, but the schema does not. */
+function unfoldSecret(object) {
+  if (object.kind !== 'Secret' || object.data === undefined) return object
+  const data = Object.entries(object.data).map(([key, value]) => [key, value.replaceAll('\n', '')])
+  return { ...object, data: Object.fromEntries(data) }
 }
 
 const folders = [
