@@ -210,10 +210,13 @@ function mayHaveBegunOnMains(state: State, host: HostPolicy, stop: CleanStop): b
   return batteries.every(({ since }) => elapsedMs(begunAt, since) >= 0)
 }
 
-/** Reports whether a stop began while the UPS was silent, and its journal or its time shows that it is not upsmon's. */
+/**
+ * Reports whether a stop began while the UPS was silent, and is not upsmon's. Its time counts only without a journal,
+ * because upsmon may have a long `DEADTIME`, or may still hear the UPS.
+ */
 function isUnexplainedBySilentUps(state: State, host: HostPolicy, stop: CleanStop): boolean {
   const outage = activePowerOutage(state)
-  if (outage === undefined || (stop.isFromJournal ?? stop.isGuess) !== true) return false
+  if (outage === undefined || (stop.isFromJournal ? stop.isWithoutUpsmon : stop.isGuess) !== true) return false
   const minSilenceMs = stop.isWithoutUpsmon ? UPS_REPLY_LAG_MS : STOP_DETECTION_MS
   return mayHaveHadMains(outage, findEarliestStart(state, host, stop), minSilenceMs)
 }

@@ -154,14 +154,17 @@ describe('a node that is shut down while the UPS is silent, after it last report
     expect(night.messages()).toMatch(/pve1 was shut down at .* and will be left off/)
   })
 
-  test('the plan starts it after a minute of silence if an earlier poll of its journal has named upsmon', async () => {
-    const announce = (night) => {
-      night.site.atThisMoment(() => logUpsmon(night))
-      return night.wait(0.4)
-    }
-    const night = await shutDownUnseen(LONE, 'pve1', announce, 0.6)
-    expect(await night.comesBack('minecraft', 15)).toBe(true)
-  })
+  test.each([0.6, 3])(
+    'the plan starts it after %s minutes of silence if an earlier poll of its journal has named upsmon',
+    async (silentMinutes) => {
+      const announce = (night) => {
+        night.site.atThisMoment(() => logUpsmon(night))
+        return night.wait(0.4)
+      }
+      const night = await shutDownUnseen(LONE, 'pve1', announce, silentMinutes)
+      expect(await night.comesBack('minecraft', 15)).toBe(true)
+    },
+  )
 
   test('its guests come back if its journal shows that upsmon did so', async () => {
     const night = await shutDownUnseen(INSIDE, 'pve1', logUpsmon)
