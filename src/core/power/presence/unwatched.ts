@@ -1,3 +1,4 @@
+import { runsWatchdog } from '../../dependencies/queries.ts'
 import { listOtherNodes } from '../../queries/other-nodes.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
 import type { Draft } from '../../state/draft.ts'
@@ -61,9 +62,13 @@ function recordCrashOfWatchdog(draft: Draft, host: HostPolicy, since: Instant): 
     isFailureOfClusterNode(state, host, since) ||
     mayBlackoutExplainCrash(draft, host, since) ||
     isWatchedAgain(draft, host, since)
-  const havePeersBooted = listOtherNodes(state, host)?.every((other) => hasBootedSince(state, other, since)) !== false
+  // A shutdown of the watchdog's own node would have stopped it cleanly, so that node has crashed with it.
+  const mayHaveBeenShutDown = (other: HostPolicy) =>
+    hasBootedSince(state, other, since) && runsWatchdog(state, other.name) !== 'yes'
+  const mayBeSiteShutdown = listOtherNodes(state, host)?.every(mayHaveBeenShutDown) !== false
   if (isExplained) draft.updateHostRecord(host.name, { repliesSince: undefined, unwatchedSince: undefined })
-  else if (unwatchedSince === undefined && havePeersBooted) draft.updateHostRecord(host.name, { unwatchedSince: since })
+  else if (unwatchedSince === undefined && mayBeSiteShutdown)
+    draft.updateHostRecord(host.name, { unwatchedSince: since })
 }
 
 /** The watchdog's machine has gone down without warning, and the node's outlet does not rule out a common cause. */

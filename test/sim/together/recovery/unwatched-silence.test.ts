@@ -4,6 +4,7 @@ import { MINUTE } from '../../setup.ts'
 import { openSite } from '../open-faults/known-failure.ts'
 import { isRing } from '../sites/arrivals.ts'
 import { Chronicle } from '../sites/chronicle.ts'
+import { playStory } from '../sites/night.ts'
 import { Owner } from '../sites/owner.ts'
 
 const UNMETERED = { nodes: '1', outlets: 'unmetered' } as const
@@ -108,3 +109,20 @@ test('a node that hangs after a crash of the watchdog is recovered if its peer h
   await wait(15, () => cuts().length > 0)
   expect(cuts()).toEqual(['pve1'])
 })
+
+test.each([
+  ['reboots', 'reboot', 1],
+  ['crashes', 'panic', 0.5],
+] as const)(
+  'a node without a meter is recovered if it hangs while its only peer %s with the watchdog',
+  async (_, kind, minutes) => {
+    const { findings } = await playStory({
+      site: { ...PAIR_OF_NODES, outlets: 'unmetered', watchdog: 'guest', guestStop: 'slow' },
+      episodes: [
+        [8, kind, 'pve1'],
+        [8 + minutes, 'hang', 'pve2'],
+      ],
+    })
+    expect(findings).toEqual([])
+  },
+)
