@@ -112,8 +112,9 @@ describe('a guest that its owner is shutting down as the plan comes to it', () =
 })
 
 describe('a node that is shut down while the UPS is silent, after it last reported the battery', () => {
-  async function shutDownUnseen(spec, host, beforeShutdown = undefined, silentMinutes = 3) {
+  async function shutDownUnseen(spec, host, beforeShutdown = undefined, silentMinutes = 3, beforeFailure = undefined) {
     const night = await open({ ...spec, ...UPS })
+    await beforeFailure?.(night)
     const ups = night.site.ups.name
     night.act('mains-off')
     await night.wait(0.7)
@@ -165,6 +166,17 @@ describe('a node that is shut down while the UPS is silent, after it last report
       expect(await night.comesBack('minecraft', 15)).toBe(true)
     },
   )
+
+  test('the plan leaves it off if only the journal of an earlier boot has named upsmon', async () => {
+    const endEarlierBoot = (night) => {
+      night.site.atThisMoment(() => logUpsmon(night))
+      night.act('reboot', { host: 'pve1' })
+      return night.wait(6)
+    }
+    const night = await shutDownUnseen(LONE, 'pve1', undefined, 3, endEarlierBoot)
+    await night.wait(12)
+    expect(night.site.world.hosts[0].state).toBe('standby')
+  })
 
   test('its guests come back if its journal shows that upsmon did so', async () => {
     const night = await shutDownUnseen(INSIDE, 'pve1', logUpsmon)

@@ -302,6 +302,21 @@ describe('starting a failed service', () => {
     expect(night.countStarts()).toBe(1)
   })
 
+  test('a crashed service is started if the token may not read the journal', async () => {
+    const night = await open(LONE)
+    const { api } = night.site
+    const serve = api.serve.bind(api)
+    api.serve = (node, request, response, ...rest) => {
+      if (!request.url.includes('/journal')) return serve(node, request, response, ...rest)
+      response.writeHead(403, 'Permission check failed (/nodes/pve1, Sys.Syslog)', {})
+      response.end(Buffer.from('{"data":null}'))
+    }
+    await night.wait(1)
+    night.act('stop', 'pvestatd')
+    await night.wait(4)
+    expect(night.countStarts()).toBe(1)
+  })
+
   test.each(['Reloading.', 'Reloading...', `Reloading ${PVESTATD}...`])(
     'a service that fails during an upgrade by hand is reported, and started only afterwards: %s',
     async (line) => {

@@ -61,6 +61,23 @@ test('a single node is recovered if it hangs in its boot after a blackout that t
   expect(cuts()).toEqual(['pve1'])
 })
 
+test('a single node is recovered after such a blackout if nothing wakes it, and its outlet does not count its time on', async () => {
+  const withoutWaking = ({ surroundings }) => {
+    const { configure } = surroundings
+    surroundings.configure = (home) => {
+      const configuration = configure(home)
+      return { ...configuration, recovery: { ...configuration.recovery, wakeAfterBlackout: false } }
+    }
+  }
+  const { site, wait, cuts } = await openSite({ ...UNMETERED, hub: 'outside' }, withoutWaking)
+  site.act({ kind: 'break-boot', host: 'pve1', bootCount: 1 })
+  site.act({ kind: 'mains-off' })
+  await wait(1)
+  site.act({ kind: 'mains-on' })
+  await wait(15)
+  expect(cuts()).toEqual(['pve1'])
+})
+
 const PAIR_OF_NODES = { nodes: '2', qdevice: 'outside' } as const
 
 test('the last node of a site that was shut down after the watchdog stays off if its peer starts first', async () => {
