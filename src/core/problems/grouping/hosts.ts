@@ -177,11 +177,15 @@ function describeRecovery(
       return { doing: 'Waiting for it to boot after its reset by HA' }
     case 'service-retry':
       return { doing: 'Waiting for the node to start pveproxy again' }
-    case 'blocked':
+    case 'blocked': {
+      const advice = adviseOnBlockedHost(state, host.name, recovery.lasting)
+      // A restart by hand would harm a firmware update as much as a power cycle.
+      const mayBeInFirmware = getPresence(state, host, site.now).firmwareUntil !== undefined
       return {
         doing: recovery.lasting.join() === 'dry-run' ? describeDryRun(site, host.name, recovery.codes) : undefined,
-        ...toAction(adviseOnBlockedHost(state, host.name, recovery.lasting)),
+        ...toAction(mayBeInFirmware ? { ...advice, text: `${FIRMWARE_WARNING} ${advice.text}` } : advice),
       }
+    }
     case 'waiting':
     case 'held':
       if (recovery.codes.length === 0) return { doing: 'A power cycle is about to begin' }
@@ -194,11 +198,14 @@ function describeRecovery(
 
 const toAction = (advice: Advice) => ({ action: formatAdvice(advice), advice })
 
+/** This is part of the advice, because a long message leaves the progress out. */
+const FIRMWARE_WARNING = 'It may be updating its firmware.'
+
 function describeFirmwareWait({ formatTime = formatUtcTime }: ProblemContext, { name }: HostPolicy, untilMs: number) {
   return {
-    doing: `It has not come back from its reboot, and may be updating its firmware. Its power cycle is due ${formatTime(untilMs)}`,
+    doing: 'It has not come back from its reboot',
     ...toAction({
-      text: `Check its console. If it needs longer, run proxmox-watchdog maintenance ${name} --for 2h. If it hangs,`,
+      text: `${FIRMWARE_WARNING} Its power cycle is due ${formatTime(untilMs)}. Check its console. If it needs longer, run proxmox-watchdog maintenance ${name} --for 2h. If it hangs,`,
       order: { kind: 'power-cycle', target: name },
     }),
   }

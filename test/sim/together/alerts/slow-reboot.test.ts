@@ -36,7 +36,7 @@ async function reboot(nodes, minutes, { host: settings = {}, ring = 'when-needed
 
 deepTest.each([
   ['the only node', '1', {}],
-  ['a node without an outlet', '1', { host: { outlet: undefined, outlets: undefined } }],
+  ['a node without an outlet', '1', { host: { power: undefined } }],
   ['a node in dry-run mode', '1', { mode: 'dry-run' }],
   ['every node of a cluster', '3', { count: 3 }],
 ])('a slow reboot of %s makes no sound', async (_, nodes, options) => {
@@ -199,3 +199,18 @@ test('the cut does not wait for its announcement, which is dropped if it could n
   await wait(5)
   expect([announcements(), cuts()]).toEqual([[], ['pve1']])
 })
+
+test.each([
+  ['with an outlet', {}, /may be updating its firmware.*power cycle is due at/],
+  ['without an outlet', { host: { power: undefined } }, /may be updating its firmware.*restart it by hand/],
+  ['in dry-run mode', { mode: 'dry-run' }, /may be updating its firmware.*dry-run mode/],
+])(
+  'a long ring about the overdue reboot of a node %s keeps its warning about the firmware',
+  async (_, options, warning) => {
+    const night = await reboot('1', 0.1, options)
+    Object.assign(night.host, { bootMs: 25 * MINUTE, kernelBootMs: 24 * MINUTE })
+    await night.wait(12)
+    expect(night.sounds()).toEqual([expect.stringMatching(warning)])
+    expect(night.sounds()[0]).toContain('minecraft (103) is down and will stay down')
+  },
+)
