@@ -1,10 +1,11 @@
+import { toRecordKey } from '../alert-catalog/names.ts'
 import { hasUserlandProbe } from '../cluster/expected-services.ts'
 import { findReferenceCarrier, provesOwnNetwork } from '../dependencies/network-proof.ts'
 import { findHostSubnet, getDependencies, listServices } from '../dependencies/queries.ts'
 import { findSubnet, isLinkLocal, ROUTED } from '../dependencies/subnets.ts'
 import type { Service } from '../state/features/dependencies.ts'
 import type { EvidenceByHost } from '../state/features/evidence.ts'
-import { getClusterFeeds, getRoundState } from '../state/initial.ts'
+import { getClusterFeeds, getHostRecord, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant } from '../time.ts'
@@ -59,8 +60,20 @@ function hasNeighbourFallenSilentWith(state: State, host: HostPolicy): boolean {
     if (silentSince === undefined || reading?.hearing !== 'unreachable') return false
     if (providers.length + unknownHosts.length > 0) return false
     if (findSubnet(map, addresses) !== subnet || addresses.some((address) => own.includes(address))) return false
-    return lastLifeAt === undefined || Math.abs(elapsedMs(lastLifeAt, silentSince)) <= 2 * state.policy.intervalMs
+    if (lastLifeAt === undefined) return !wasUpsSilentFirst(state, host, name)
+    return Math.abs(elapsedMs(lastLifeAt, silentSince)) <= 2 * state.policy.intervalMs
   })
+}
+
+/** Reports whether an earlier process missed the UPS for longer than it would have needed to miss the host too. */
+function wasUpsSilentFirst(state: State, { name }: HostPolicy, ups: string): boolean {
+  const alert = state.alerts[toRecordKey('UpsNotHeard', ups)]
+  if (alert?.state !== 'firing') return false
+  const { outage } = getHostRecord(state, name)
+  const isOpen = outage !== undefined && outage.recoveredAt === undefined
+  const foundAt = isOpen ? (outage.relapsedAt ?? outage.startedAt) : getRoundState(state).startedAt
+  const { failureThreshold, intervalMs } = state.policy
+  return elapsedMs(alert.since, foundAt) > (failureThreshold + 2) * intervalMs
 }
 
 /**

@@ -236,6 +236,28 @@ test('a node that carries the router is not cut if the UPS server beside it has 
   expect(rig.cuts()).toEqual([])
 })
 
+test.each([0.6, 5])(
+  'a restart %d minutes after a switch has hidden a node and its UPS server leads to no cut',
+  async (minutes) => {
+    const rig = await open({ router: 'guest', upses: 'one' })
+    rig.site.network.isSwitchDown = true
+    await rig.wait(minutes)
+    void rig.site.watchdog.terminate()
+    await rig.wait(20)
+    expect(rig.cuts()).toEqual([])
+  },
+)
+
+test('a node that carries the router and hangs during a restart is cut if the UPS server was silent before', async () => {
+  const rig = await open({ router: 'guest', upses: 'one' })
+  for (const ups of rig.site.world.upses) ups.fault = 'silent'
+  await rig.wait(10)
+  rig.site.act({ kind: 'hang', host: 'pve1' })
+  await rig.wait(0.6)
+  void rig.site.watchdog.terminate()
+  expect(await rig.wait(15, () => rig.cuts().length > 0)).toBe(true)
+})
+
 test.each([
   ['beside it', 'outside'],
   ['in one of its guests', 'guest'],
