@@ -24,10 +24,12 @@ function listSilentApplications(guest: GuestModel, { model, evidence }: ClusterC
   const { applications = [] } = evidence.applications?.describe(guest) ?? {}
   return applications
     .filter((application) => isLetRing(application) && !application.hasAnsweredSinceBoot)
-    .map(({ id, title, name, host }) => {
-      const subject = (name ?? host) === undefined ? `the application on ${title}` : title
-      return { cluster: model.cluster, guest: guest.id, id, title: `${subject} in ${formatGuestName(guest)}` }
-    })
+    .map(({ id, title }) => ({
+      cluster: model.cluster,
+      guest: guest.id,
+      id,
+      title: `${title} in ${formatGuestName(guest)}`,
+    }))
 }
 
 /** A summary that could not be sent at once leaves out the applications that have responded since it was written. */
@@ -47,5 +49,5 @@ export function describeAwaitedApplications({ awaitedApplications = [] }: Resolu
   if (length === 0) return []
   const titles = awaitedApplications.slice(0, MAX_TITLES).map(({ title }) => title)
   const names = formatList(length > MAX_TITLES ? [...titles, `${length - MAX_TITLES} more`] : titles)
-  return [`There is no response yet from ${names}. You will be told if ${length === 1 ? 'it' : 'one'} stays down.`]
+  return [`No response yet from ${names}.`]
 }

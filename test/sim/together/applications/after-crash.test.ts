@@ -4,7 +4,7 @@ import { Audience } from '../../problems/audience.ts'
 import { CHECKED, open } from './night.ts'
 
 const MINUTE = 60_000
-const AWAITED = 'There is no response yet from the application on port 8096 in minecraft (103).'
+const AWAITED = 'No response yet from port 8096 in minecraft (103).'
 
 /** Crashes the only node, and returns once minecraft runs again. Its application needs `startMs` to come up. */
 async function crash(applications: object, startMs: number, options: object = {}) {

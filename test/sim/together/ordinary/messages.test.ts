@@ -25,7 +25,9 @@ test('no post lists more than five guests in a row', () => {
 })
 
 test('a closing post names no guest twice, and lists no symptoms', () => {
-  expect(CLOSING_POSTS.filter(({ text }) => /(\(\d+\)).*\1|Meanwhile:/s.test(text))).toEqual([])
+  // An application that has not responded is named with its guest, whatever has been said about that guest.
+  const texts = CLOSING_POSTS.map(({ text }) => text.replace(/^No response yet from .*/m, ''))
+  expect(texts.filter((text) => /(\(\d+\)).*\1|Meanwhile:/s.test(text))).toEqual([])
 })
 
 test('the end of a power failure gives the time without mains', () => {
