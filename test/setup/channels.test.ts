@@ -89,8 +89,8 @@ test('nothing rings with --yes or without a terminal, and a later setup offers t
 })
 
 test.each([
-  ['when-needed', 5],
-  [undefined, 4],
+  [undefined, 5],
+  ['critical', 4],
 ])(
   'with ring: %s, alerts test --ring rings with priority %i in quiet hours but no siren, and the other tests stay silent',
   async (ring, priority) => {

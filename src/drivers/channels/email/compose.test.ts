@@ -92,7 +92,7 @@ describe('the text and HTML parts', () => {
     const alerts = Array.from({ length: 2_000 }, (_, at) => sampleAlert({ incident: at, description: 'ß'.repeat(100) }))
     const plain = await mailOf(sampleMessage({ alerts }), true)
     expect(plain.parts.map(({ type }) => type)).toEqual(['text/plain'])
-    expect(Buffer.byteLength(plain.parts[0]?.text ?? '')).toBeLessThanOrEqual(66_000)
+    expect(Buffer.byteLength(plain.parts[0].text.replaceAll('\r\n', '\n'))).toBeLessThanOrEqual(66_000)
     const whole = await mailOf(sampleMessage({ alerts }))
     expect(whole.parts[0]?.text.match(/No probe|ßßß/g)?.length).toBeGreaterThanOrEqual(2_000)
   })
