@@ -127,6 +127,12 @@ export class AlertContext {
     return isManagedElsewhere(this.state, host) || getPresence(this.state, host, this.now).excuse === 'left-off'
   }
 
+  /** Reports whether the kernel of a host that was down replies again. Its shutdown stands until its services do too. */
+  isComingBack(host: HostPolicy): boolean {
+    const { verdict, bootingSince } = this.state.liveHosts[host.name] ?? {}
+    return verdict === 'down' && bootingSince !== undefined && !isManagedElsewhere(this.state, host)
+  }
+
   /**
    * Reports whether the watchdog caused the host to be down: a power operation has cut the host's power, or the host is
    * still within its boot grace period.

@@ -271,7 +271,8 @@ function createHostEvaluator(
   return (context: AlertContext, name: string, record: AlertRecord | undefined): ConditionResult => {
     const host = context.host(name)
     if (host === undefined) return 'ended'
-    return context.isOutOfService(host) ? 'ended' : evaluate(context, host, record)
+    const isAwaited = record?.state === 'firing' && context.isComingBack(host)
+    return context.isOutOfService(host) && !isAwaited ? 'ended' : evaluate(context, host, record)
   }
 }
 
