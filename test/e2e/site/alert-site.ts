@@ -104,7 +104,7 @@ export class AlertSite {
   async ready(daemon: DaemonProcess): Promise<void> {
     const answers = async () => {
       if (!daemon.running) throw new Error(`the daemon has ended\n${daemon.output}`)
-      return (await daemon.get('/api/v1/health')).status === 200
+      return (await daemon.get('/healthz')).status === 200
     }
     if (!(await until(() => answers().catch((error: NodeJS.ErrnoException) => refused(error))))) {
       throw new Error(`the daemon does not answer\n${daemon.output}`)

@@ -204,12 +204,17 @@ describe('the last message of a power failure', () => {
 describe('the message before a cut', () => {
   const NODES: SiteSpec = { nodes: '2', qdevice: 'outside', watchdog: 'guest' }
 
+  /** A short first cut does not verify an outlet. */
+  function withoutShortCut({ watchdog }: Site) {
+    watchdog.sections = { recovery: { firstOffHold: '10m' } }
+  }
+
   test('a hang is posted in quiet hours before an unverified outlet is cut, and not once it is verified', async () => {
-    const { site, wait, cuts, posts, rings } = await openNight(NODES)
+    const { site, wait, cuts, posts, rings } = await openNight(NODES, { prepare: withoutShortCut })
     site.act({ kind: 'hang', host: 'pve2' })
     expect(await wait(10, () => cuts().length === 1)).toBe(true)
     expect(posts()).toEqual([expect.stringContaining('pve2')])
-    await wait(6)
+    await wait(16)
     site.act({ kind: 'hang', host: 'pve2' })
     expect(await wait(15, () => cuts().length === 2)).toBe(true)
     expect(posts()).toHaveLength(1)

@@ -87,7 +87,7 @@ describe('the return from a power failure', () => {
     expect(stillDown, FIXED).toEqual(ALL_NODES)
   })
 
-  deepTest('known failure: the site comes back although a guest was locked and the primary is a guest', async () => {
+  test('known failure: the site comes back although a guest was locked and the primary is a guest', async () => {
     const spec: SiteSpec = { ...RECOMMENDED, nodes: '1', upsd: 'guest' }
     const { site, wait, stateOf } = await openSite(spec, (site) => startPrimary(site, spec))
     site.act({ kind: 'guest-lock', guest: 'postgres', lock: 'backup' })
