@@ -10,7 +10,11 @@ const POSTS = [...parseMessages(readFileSync(new URL('messages.txt', import.meta
       .slice(1)
       .map((post) => ({ night, post, text: withoutTimesAndLinks(post) })),
 )
-const CLOSING_POSTS = POSTS.filter(({ text }) => text.startsWith('✅'))
+/** The line about applications that have not responded must name their guests, so only the limit of every post covers it. */
+const CLOSING_POSTS = POSTS.filter(({ text }) => text.startsWith('✅')).map((each) => ({
+  ...each,
+  text: each.text.replace(/\nNo response yet from .*/, ''),
+}))
 
 test.each([
   ['post', MAX_RING_WORDS, POSTS],
@@ -25,9 +29,7 @@ test('no post lists more than five guests in a row', () => {
 })
 
 test('a closing post names no guest twice, and lists no symptoms', () => {
-  // An application that has not responded is named with its guest, whatever has been said about that guest.
-  const texts = CLOSING_POSTS.map(({ text }) => text.replace(/^No response yet from .*/m, ''))
-  expect(texts.filter((text) => /(\(\d+\)).*\1|Meanwhile:/s.test(text))).toEqual([])
+  expect(CLOSING_POSTS.filter(({ text }) => /(\(\d+\)).*\1|Meanwhile:/s.test(text))).toEqual([])
 })
 
 test('the end of a power failure gives the time without mains', () => {
