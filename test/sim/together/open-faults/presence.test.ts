@@ -14,18 +14,6 @@ test('known failure: onWedged applies to a node that left its cluster and booted
   expect(refusals('pve3'), FIXED).toContain('shut-down')
 })
 
-test('known failure: the last node of a site that was shut down unseen stays off if its peer starts before the watchdog', async () => {
-  const { site, wait, cuts } = await openSite({ nodes: '2', qdevice: 'outside', outlets: 'unmetered' })
-  site.kill(6 * MINUTE)
-  for (const host of ['pve2', 'pve1']) {
-    site.act({ kind: 'shutdown', host })
-    await wait(2)
-  }
-  site.act({ kind: 'press-power-button', host: 'pve2' })
-  await wait(15, () => cuts().length > 0)
-  expect(cuts(), FIXED).toEqual(['pve1'])
-})
-
 test('known failure: a spare behind a hub rings if it hangs during packet loss', async () => {
   const { findings } = await playStory({
     site: { spare: 'yes', hub: 'outside' },

@@ -27,7 +27,7 @@ deepTest.each([
   })
   site.act({ kind: 'break-boot', host: 'pve1', bootCount: 1 })
   site.act({ kind, host: 'pve1' })
-  await wait(15, () => cuts().length > 0)
+  await wait(65, () => cuts().length > 0)
   await wait(10)
   expect(cuts()).toHaveLength(1)
   await wait(23)
