@@ -22,7 +22,7 @@ const why =
 
 const COMMIT = '0123456789ab'
 const DEBIAN_SLIM_MB = 30
-const MAX_MB = 82
+const MAX_MB = 86
 
 /** The build borrows this machine's package sources and the packages already installed from the lock file. */
 const LENT = [

@@ -97,14 +97,15 @@ describe.skipIf(reason)('the first steps after an installation from a clone, fol
     expect(fixed.code).toBe(0)
   })
 
-  test('the service retries a temporarily read-only disk until it is writable', async () => {
+  test('the service starts on a read-only disk and says so, and is ready again after a restart on a writable one', async () => {
     const directory = '/var/lib/proxmox-watchdog'
     await debian.root(`systemctl stop proxmox-watchdog
       mount --bind ${directory} ${directory}; mount -o remount,bind,ro ${directory}`)
-    expect((await debian.root('systemctl start proxmox-watchdog')).code).not.toBe(0)
-    expect(await service('ExecMainStatus')).toBe('74')
-    const again = await debian.root(`umount ${directory}
-      until systemctl is-active proxmox-watchdog; do sleep 0.2; done`)
+    const told = await debian.root(`systemctl start proxmox-watchdog &&
+      until journalctl --unit proxmox-watchdog | grep -q 'Repair or replace the disk'; do sleep 0.2; done`)
+    expect(told.code).toBe(0)
+    const again = await debian.root(`umount ${directory} && systemctl restart proxmox-watchdog &&
+      until proxmox-watchdog health; do sleep 0.2; done`)
     expect(again.code).toBe(0)
   })
 
