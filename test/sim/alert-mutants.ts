@@ -151,8 +151,8 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'a removed host fires for ever',
     edits: edit(
       `${OWN}host-conditions.ts`,
-      "    if (host === undefined) return 'ended'\n    return context",
-      "    if (host === undefined) return 'unsure'\n    return context",
+      "    if (host === undefined) return 'ended'\n    const isAwaited",
+      "    if (host === undefined) return 'unsure'\n    const isAwaited",
     ),
     first: 'alerts: the alerts of a host',
   },

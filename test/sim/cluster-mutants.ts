@@ -48,7 +48,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     name: 'unavailable storage is ignored',
     edits: edit(
       'cluster/peer-view.ts',
-      'storageTrouble: findBlockingStorageProblem(model),',
+      'storageTrouble: findBlockingStorageProblem(storageModel),',
       'storageTrouble: undefined,',
     ),
     first: 'cluster: a shared storage',
