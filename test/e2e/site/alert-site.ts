@@ -104,7 +104,8 @@ export class AlertSite {
   async ready(daemon: DaemonProcess): Promise<void> {
     const answers = async () => {
       if (!daemon.running) throw new Error(`the daemon has ended\n${daemon.output}`)
-      return (await daemon.get('/healthz')).status === 200
+      // A site whose page has a public address asks for a login.
+      return [200, 401].includes((await daemon.get('/api/v1/health')).status)
     }
     if (!(await until(() => answers().catch((error: NodeJS.ErrnoException) => refused(error))))) {
       throw new Error(`the daemon does not answer\n${daemon.output}`)
