@@ -232,5 +232,6 @@ test('on a phone, the card of a dead application restarts its guest after a warn
   await shows(dialog(page), /will be rebooted cleanly.*what still responds/)
   expect(await confirm(page, 'Restart guest')).toContain('is being restarted')
   await shows(card(page, 'Problem'), 'The guest is being restarted')
-  expect(await button(page, 'Restart guest').count()).toBe(0)
+  // The text comes with the problem's report, and the buttons with the feed, which can arrive later.
+  await expect.poll(() => button(page, 'Restart guest').count()).toBe(0)
 })
