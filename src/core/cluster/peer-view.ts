@@ -1,9 +1,11 @@
+import type { LastReboots } from '../reboots/types.ts'
 import { NOT_A_NODE } from '../state/policy.ts'
 import type { ClusterPeerStatus } from '../state/types.ts'
 import { addMs, elapsedMs, type Instant } from '../time.ts'
 import type { CleanStop } from './clean-stops.ts'
 import { describeCriticalTasksByNode } from './critical-tasks.ts'
 import { DEFAULT_POLL_MS } from './freshness.ts'
+import { findLastReboot } from './guest-stops.ts'
 import { detectHaTransition, isHaStuck } from './ha-transition.ts'
 import { type ClusterHost, findUnmatchedHosts, matchNodesToHosts } from './host-matching.ts'
 import { buildClusterModel } from './model.ts'
@@ -36,6 +38,7 @@ export type PeerViewInputs = PeerViewOptions & {
   readonly formerHosts?: readonly string[]
   /** The time at which each node's journal last showed a crash. */
   readonly crashes?: Readonly<Record<string, Instant>>
+  readonly reboots?: LastReboots
 }
 
 /**
@@ -59,7 +62,7 @@ export function buildPeerViewFromModel(
   model: ClusterModel,
   hosts: readonly ClusterHost[],
   ownNodes: readonly string[],
-  { cleanStops = {}, views: rawViews, externalHosts, formerHosts = [], crashes }: PeerViewInputs,
+  { cleanStops = {}, views: rawViews, externalHosts, formerHosts = [], crashes, reboots }: PeerViewInputs,
 ): ClusterPeerStatus | undefined {
   const { views, trustedNode, uncertaintyReason } = model.viewComparison
   const at = trustedNode === undefined ? latestPollTime(Object.values(views)) : views[trustedNode]?.at
@@ -132,16 +135,22 @@ export function buildPeerViewFromModel(
       ),
     inMaintenance: hostsMatching(({ inMaintenance }) => inMaintenance),
     watchdogHosts: toHosts(ownNodes),
-    boots: byHost(computeBootTimes(model.nodes)),
+    boots: byHost(computeBootTimes(model, reboots)),
     size: model.nodes.length,
     words: byHost(Object.fromEntries(peerReports)),
   }
 }
 
-function computeBootTimes(nodes: readonly NodeModel[]): NonNullable<ClusterPeerStatus['boots']> {
-  const entries = nodes.flatMap(({ name, own }) => {
+function computeBootTimes(
+  model: ClusterModel,
+  reboots: LastReboots | undefined,
+): NonNullable<ClusterPeerStatus['boots']> {
+  const entries = model.nodes.flatMap(({ name, own }) => {
     if (own === undefined) return []
-    return [[name, { at: addMs(own.at, -own.value.uptimeS * 1000), readAt: own.at }] as const]
+    const boot = { at: addMs(own.at, -own.value.uptimeS * 1000), readAt: own.at }
+    const cause = findLastReboot(name, { model, reboots })?.verdict.cause
+    const awayMs = cause === 'clean-reboot' || cause === 'update' ? reboots?.[name]?.awayMs : undefined
+    return [[name, awayMs === undefined ? boot : { ...boot, rebootBeganAt: addMs(boot.at, -awayMs) }] as const]
   })
   return Object.fromEntries(entries)
 }

@@ -464,8 +464,9 @@ export type ClusterPeerStatus = {
   readonly watchdogHosts: readonly string[]
   /**
    * The boot time of each host, calculated from the uptime that the host reports. `readAt` is when the uptime was read.
+   * `rebootBeganAt` is the host's last sign of life before that boot, if its journal shows a clean reboot.
    */
-  readonly boots?: Readonly<Record<string, { readonly at: Instant; readonly readAt: Instant }>>
+  readonly boots?: Readonly<Record<string, Readonly<{ at: Instant; readAt: Instant; rebootBeganAt?: Instant }>>>
   /** The number of nodes in the cluster, including those that are not configured as hosts. */
   readonly size?: number
   /** The other nodes' reports about each host, keyed by host name. A host's report about itself is excluded. */

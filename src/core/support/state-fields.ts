@@ -235,7 +235,7 @@ const FEEDS = {
       tasks: ['text'],
       cleanStops: [CLEAN_STOP],
       announcedStops: [CLEAN_STOP],
-      boots: [keep('at', 'readAt')],
+      boots: [keep('at', 'readAt', 'rebootBeganAt')],
       words: [
         {
           ...keep('at', 'quorate'),

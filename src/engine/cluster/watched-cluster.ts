@@ -222,6 +222,7 @@ export class WatchedCluster {
         ]),
       ),
       crashes: facts?.crashes,
+      reboots: facts?.reboots,
     })
     this.#inputs = {
       ...sharedInputs,

@@ -19,6 +19,8 @@ import { getBootTime } from './replies.ts'
 const QUICK_RESTART_MS = 10_000
 /** After a blackout, the watchdog's machine boots within this time of an outlet getting its power back. */
 const COMMON_START_MS = 10 * MINUTE_MS
+/** A node that reboots is gone within this time of stopping the watchdog. It is too short for a shutdown and a boot. */
+const OWN_REBOOT_MS = 2 * MINUTE_MS
 
 export function recordUnwatchedSilence(draft: Draft, host: HostPolicy): void {
   recordStopOfWatchdog(draft, host)
@@ -100,7 +102,15 @@ function isFailureOfClusterNode(state: State, host: HostPolicy, since: Instant):
   if (others.length === 0 || getRoundState(state).stopping) return false
   const hasRunAllAlong = ({ name }: HostPolicy) => elapsedMs(getBootTime(state, name)?.at ?? since, since) > 0
   const isDown = state.liveHosts[host.name]?.verdict === 'down'
-  return others.some(hasRunAllAlong) || (isDown && readMeter(state, host).shows === 'running')
+  if (others.some((other) => hasRunAllAlong(other) || hasRebootedWithWatchdog(state, other, since))) return true
+  return isDown && readMeter(state, host).shows === 'running'
+}
+
+/** The reboot of the watchdog's own node is no shutdown of the site, even if it stopped the watchdog unannounced. */
+function hasRebootedWithWatchdog(state: State, { name }: HostPolicy, stoppedAt: Instant): boolean {
+  const beganAt = getBootTime(state, name)?.rebootBeganAt
+  if (beganAt === undefined || runsWatchdog(state, name) !== 'yes') return false
+  return Math.abs(elapsedMs(stoppedAt, beganAt)) < OWN_REBOOT_MS
 }
 
 /** Reports whether a node has replied again, the watchdog is starting it, or a power failure explains its silence. */

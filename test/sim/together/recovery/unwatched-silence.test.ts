@@ -128,13 +128,14 @@ test('a node that hangs after a crash of the watchdog is recovered if its peer h
 })
 
 test.each([
-  ['reboots', 'reboot', 1],
-  ['crashes', 'panic', 0.5],
+  ['reboots', 'reboot', 1, 'slow'],
+  ['reboots quickly', 'reboot', 0.5, undefined],
+  ['crashes', 'panic', 0.5, 'slow'],
 ] as const)(
   'a node without a meter is recovered if it hangs while its only peer %s with the watchdog',
-  async (_, kind, minutes) => {
+  async (_, kind, minutes, guestStop) => {
     const { findings } = await playStory({
-      site: { ...PAIR_OF_NODES, outlets: 'unmetered', watchdog: 'guest', guestStop: 'slow' },
+      site: { ...PAIR_OF_NODES, outlets: 'unmetered', watchdog: 'guest', ...(guestStop && { guestStop }) },
       episodes: [
         [8, kind, 'pve1'],
         [8 + minutes, 'hang', 'pve2'],
@@ -143,3 +144,19 @@ test.each([
     expect(findings).toEqual([])
   },
 )
+
+test('a node that was shut down after the watchdog’s node stays off, also if that node is rebooted once it is back', async () => {
+  const { site, wait, cuts, refusals } = await openSite({ ...PAIR_OF_NODES, outlets: 'unmetered', watchdog: 'guest' })
+  for (const host of ['pve1', 'pve2']) {
+    site.act({ kind: 'shutdown', host })
+    await wait(2)
+  }
+  site.act({ kind: 'press-power-button', host: 'pve1' })
+  // The watchdog's machine starts only between two waits.
+  await wait(2)
+  await wait(1)
+  site.act({ kind: 'reboot', host: 'pve1' })
+  await wait(2)
+  await wait(15)
+  expect([cuts(), refusals('pve2')]).toEqual([[], ['shut-down']])
+})

@@ -85,8 +85,6 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       return absence.atMs - leftAtMs > LONG_BEFORE_MS
     }),
     'went down unwatched': absence?.isUnwatched === true,
-    'every peer booted since':
-      absence !== undefined && others.length > 0 && others.every(({ host }) => host.sinceMs > absence.atMs),
     'only its peers saw it leave': chronicle.hasLeftUnannounced(subjectNode) && others.some(({ running }) => running),
     'other nodes are off': others.length > 0 && others.every(({ host }) => ['standby', 'off'].includes(host.state)),
     'mistaken for a node of the plan':

@@ -102,7 +102,6 @@ export type Circumstance =
   | 'reset by HA while wedged'
   | 'other node failed long before it'
   | 'went down unwatched'
-  | 'every peer booted since'
   | 'only its peers saw it leave'
   | 'other nodes are off'
   | 'mistaken for a node of the plan'

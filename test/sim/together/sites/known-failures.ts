@@ -11,17 +11,6 @@ export type KnownFailure = {
 /** The faults that are still open. A story that no longer fails must be moved to `fixed-stories.ts`. */
 export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
-    title: 'a node without a meter is not recovered if it hangs while its only peer reboots with the watchdog',
-    story: {
-      site: { nodes: '2', qdevice: 'outside', outlets: 'unmetered', watchdog: 'guest' },
-      episodes: [
-        [8, 'reboot', 'pve1'],
-        [8.5, 'hang', 'pve2'],
-      ],
-    },
-    matches: (finding) => is(finding, 'not recovered', 'went down unwatched', 'every peer booted since'),
-  },
-  {
     title: 'a database that is lost in a power failure loses what to restore, and the messages that were waiting',
     story: {
       site: { version: '7.4', ha: 'yes', storage: 'nas', upses: 'one', timing: 'clock' },
