@@ -148,9 +148,13 @@ function computeBootTimes(
   const entries = model.nodes.flatMap(({ name, own }) => {
     if (own === undefined) return []
     const boot = { at: addMs(own.at, -own.value.uptimeS * 1000), readAt: own.at }
-    const cause = findLastReboot(name, { model, reboots })?.verdict.cause
+    const { cause, wasOnBattery } = findLastReboot(name, { model, reboots })?.verdict ?? {}
     const awayMs = cause === 'clean-reboot' || cause === 'update' ? reboots?.[name]?.awayMs : undefined
-    return [[name, awayMs === undefined ? boot : { ...boot, rebootBeganAt: addMs(boot.at, -awayMs) }] as const]
+    const before = {
+      ...(awayMs !== undefined && { rebootBeganAt: addMs(boot.at, -awayMs) }),
+      ...(cause === 'clean-shutdown' && !wasOnBattery && { followsShutdown: true as const }),
+    }
+    return [[name, { ...boot, ...before }] as const]
   })
   return Object.fromEntries(entries)
 }

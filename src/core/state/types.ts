@@ -462,15 +462,23 @@ export type ClusterPeerStatus = {
   readonly inMaintenance: readonly string[]
   /** The hosts on which the watchdog runs inside a guest, according to the dependency map. */
   readonly watchdogHosts: readonly string[]
-  /**
-   * The boot time of each host, calculated from the uptime that the host reports. `readAt` is when the uptime was read.
-   * `rebootBeganAt` is the host's last sign of life before that boot, if its journal shows a clean reboot.
-   */
-  readonly boots?: Readonly<Record<string, Readonly<{ at: Instant; readAt: Instant; rebootBeganAt?: Instant }>>>
+  readonly boots?: Readonly<Record<string, HostBoot>>
   /** The number of nodes in the cluster, including those that are not configured as hosts. */
   readonly size?: number
   /** The other nodes' reports about each host, keyed by host name. A host's report about itself is excluded. */
   readonly words?: Readonly<Record<string, PeerReports>>
+}
+
+/** The current boot of a host. */
+export type HostBoot = {
+  /** The boot time, calculated from the uptime that the host reports. */
+  readonly at: Instant
+  /** When the uptime was read. */
+  readonly readAt: Instant
+  /** The host's last sign of life before this boot, if its journal shows a clean reboot. */
+  readonly rebootBeganAt?: Instant
+  /** Set if its journal shows a clean shutdown that upsmon did not order. */
+  readonly followsShutdown?: true
 }
 
 export type PeerReports = {

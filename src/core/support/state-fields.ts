@@ -235,7 +235,7 @@ const FEEDS = {
       tasks: ['text'],
       cleanStops: [CLEAN_STOP],
       announcedStops: [CLEAN_STOP],
-      boots: [keep('at', 'readAt', 'rebootBeganAt')],
+      boots: [keep('at', 'readAt', 'rebootBeganAt', 'followsShutdown')],
       words: [
         {
           ...keep('at', 'quorate'),

@@ -1,6 +1,6 @@
 import { getClusterFeeds } from '../../state/initial.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
-import type { ClusterPeerStatus, LiveHostState, State } from '../../state/types.ts'
+import type { ClusterPeerStatus, HostBoot, LiveHostState, State } from '../../state/types.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
 
 // This file says when a host last showed life: to a probe, through its API, or to its cluster.
@@ -25,7 +25,7 @@ export function lastReplyAt(state: State, host: string): Instant | undefined {
 }
 
 /** Returns the host's boot time, as calculated from its uptime, and the time at which the uptime was read. */
-export function getBootTime(state: State, host: string): NonNullable<ClusterPeerStatus['boots']>[string] | undefined {
+export function getBootTime(state: State, host: string): HostBoot | undefined {
   return findClusterPeerStatus(state, host)?.boots?.[host]
 }
 

@@ -57,17 +57,20 @@ function recordCrashOfWatchdog(draft: Draft, host: HostPolicy, since: Instant): 
   const { state } = draft
   if (state.liveHosts[host.name]?.verdict !== 'down') return
   const { stop, unwatchedSince } = getHostRecord(state, host.name)
+  const others = listOtherNodes(state, host)
+  const wasShutDown = (other: HostPolicy) =>
+    hasBootedSince(state, other, since) && getBootTime(state, other.name)?.followsShutdown === true
   const isExplained =
     stop !== undefined ||
     isManagedElsewhere(state, host) ||
     readMeter(state, host).shows === 'running' ||
     isFailureOfClusterNode(state, host, since) ||
-    mayBlackoutExplainCrash(draft, host, since) ||
+    (!others?.some(wasShutDown) && mayBlackoutExplainCrash(draft, host, since)) ||
     isWatchedAgain(draft, host, since)
-  // A shutdown of the watchdog's own node would have stopped it cleanly, so that node has crashed with it.
+  // Unless its journal shows a shutdown, the watchdog's own node has crashed with it.
   const mayHaveBeenShutDown = (other: HostPolicy) =>
-    hasBootedSince(state, other, since) && runsWatchdog(state, other.name) !== 'yes'
-  const mayBeSiteShutdown = listOtherNodes(state, host)?.every(mayHaveBeenShutDown) !== false
+    wasShutDown(other) || (hasBootedSince(state, other, since) && runsWatchdog(state, other.name) !== 'yes')
+  const mayBeSiteShutdown = others?.every(mayHaveBeenShutDown) !== false
   if (isExplained) draft.updateHostRecord(host.name, { repliesSince: undefined, unwatchedSince: undefined })
   else if (unwatchedSince === undefined && mayBeSiteShutdown)
     draft.updateHostRecord(host.name, { unwatchedSince: since })

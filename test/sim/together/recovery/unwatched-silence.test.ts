@@ -160,3 +160,24 @@ test('a node that was shut down after the watchdog’s node stays off, also if t
   await wait(15)
   expect([cuts(), refusals('pve2')]).toEqual([[], ['shut-down']])
 })
+
+test.each([
+  ['pve1', 'pve2'],
+  ['pve2', 'pve1'],
+])(
+  'a site stays off that was shut down (%s, %s) after the watchdog had crashed in a guest, if only that guest’s node starts',
+  async (...hosts) => {
+    const { site, wait, cuts, refusals } = await openSite({ ...PAIR_OF_NODES, outlets: 'unmetered', watchdog: 'guest' })
+    await wait(15)
+    site.kill(4 * MINUTE)
+    await wait(0.5)
+    for (const host of hosts) {
+      site.act({ kind: 'shutdown', host })
+      await wait(2)
+    }
+    site.act({ kind: 'press-power-button', host: 'pve1' })
+    await wait(2)
+    await wait(15)
+    expect([cuts(), refusals('pve2')]).toEqual([[], ['shut-down']])
+  },
+)
