@@ -23,10 +23,7 @@ paths:
     get:
       tags: [ status ]
       operationId: status
-      description: |-
-        The overall status of the watchdog, its hosts and its power devices.
-
-        These fields also appear under their former names: `operations` as `plans`, `requests` as `claims`, `events[].operation` as `intent`, `brokenProbes` as `brokenChannels`, `hosts[].probes` as `channels`, `references[].probes` as `channels`, `health.proved.healthy` as `well`.
+      description: The overall status of the watchdog, its hosts and its power devices.
       responses:
         "200":
           description: Success.
@@ -107,19 +104,23 @@ paths:
                     items: { type: string }
                     description: the probes that cannot run
                   headline:
-                    description: the headline of the page; absent in older versions
                     type: object
                     properties:
-                      tone: { type: string, description: "`ok`, `info`, `unknown`, `warning` or `critical`" }
+                      tone:
+                        type: string
+                        enum: [ ok, info, unknown, warning, critical ]
                       sentence: { type: string }
                       note: { description: "what still works, or what is not watched", type: string }
                       problem: { description: the ID of the problem that the sentence names, type: string }
                     required: [ tone, sentence ]
+                    description: the headline of the page
                   summary:
-                    description: whether you are needed, and the counts of the headline, for dashboards; absent in older versions
                     type: object
                     properties:
-                      needsOwner: { type: string, description: "`yes`, `later` for a warning that can wait, `no`, or `unknown` if this instance cannot tell; only `no` is an all-clear" }
+                      needsOwner:
+                        type: string
+                        enum: [ yes, later, no, unknown ]
+                        description: "`yes`, `later` for a warning that can wait, `no`, or `unknown` if this instance cannot tell; only `no` is an all-clear"
                       hosts:
                         type: object
                         properties:
@@ -144,8 +145,8 @@ paths:
                         required: [ up, down, unknown ]
                         description: without the applications that may be off, or that only the leader probes
                     required: [ needsOwner, hosts, guests, applications ]
+                    description: whether you are needed, and the counts of the headline, for dashboards
                   problems:
-                    description: the current problems and planned work, most important first
                     type: array
                     items:
                       type: object
@@ -170,11 +171,11 @@ paths:
                             at: { $ref: "#/components/schemas/Future" }
                           required: [ what, at ]
                         status:
-                          description: whether the problem is being handled, needs you or is over; absent in older versions
                           type: string
                           enum: [ handled, needs-you, over ]
+                          description: whether the problem is being handled, needs you or is over
                         needsPerson: { type: boolean }
-                        hasRingReason: { description: "whether the problem has a reason to ring under `ring: when-needed`; absent in older versions", type: boolean }
+                        hasRingReason: { type: boolean, description: "whether the problem has a reason to ring under `ring: when-needed`" }
                         action: { description: what the operator needs to know or do, type: string }
                         advice:
                           description: set if `action` ends with a command for a host whose recovery is blocked
@@ -217,21 +218,10 @@ paths:
                         acknowledgedBy: { type: string }
                         silenced: { type: boolean, description: whether all of the problem’s alerts are silenced }
                         runbook: { description: the anchor of the runbook section for this problem, type: string }
-                      required: [ id, kind, severity, planned, title, needsPerson, consequences, since, alerts, silenced ]
+                      required: [ id, kind, severity, planned, title, status, needsPerson, hasRingReason, consequences, since, alerts, silenced ]
+                    description: the current problems and planned work, most important first
                   pastReboots: { description: "how many of the critical alerts only record a reboot whose problem is over, if any", type: integer }
-                  troubles:
-                    description: the problems with hosts, power and clusters, most severe first; superseded by `problems`
-                    type: array
-                    items:
-                      type: object
-                      properties:
-                        severity:
-                          type: string
-                          enum: [ critical, warning ]
-                        sentence: { type: string, description: a description of the problem }
-                      required: [ severity, sentence ]
                   risks:
-                    description: what would go wrong in a failure, by cause, the gravest first
                     type: array
                     items:
                       type: object
@@ -251,14 +241,19 @@ paths:
                         isLimit: { description: "true if it takes more hardware, another layout or act mode to remove it", type: boolean }
                         accepted: { description: true if the owner has accepted it, type: boolean }
                       required: [ id, code, severity, subjects, sentence ]
+                    description: what would go wrong in a failure, by cause, the gravest first
                   protection:
-                    description: what the watchdog would repair now, and what is off
                     type: array
                     items:
                       type: object
                       properties:
-                        area: { type: string, description: "`guests`, `applications`, `services`, `hosts` or `power`" }
-                        state: { type: string, description: "`on`, `partial`, `watched` (only reported), `dry-run`, `paused`, `blocked`, `off` or `unknown`" }
+                        area:
+                          type: string
+                          enum: [ guests, applications, services, hosts, power ]
+                        state:
+                          type: string
+                          enum: [ on, partial, watched, dry-run, paused, blocked, off, unknown ]
+                          description: "`watched` means that a failure is only reported"
                         sentence: { type: string }
                         command: { description: "the command that turns on what is missing, or explains what blocks it", type: string }
                         omission:
@@ -269,6 +264,7 @@ paths:
                             command: { type: string }
                           required: [ sentence ]
                       required: [ area, state, sentence ]
+                    description: what the watchdog would repair now, and what is off
                   inspectedRisks:
                     description: the further risks that the latest audit, report and reload have found; only on the Unix socket
                     type: array
@@ -290,19 +286,6 @@ paths:
                         isLimit: { description: "true if it takes more hardware, another layout or act mode to remove it", type: boolean }
                         accepted: { description: true if the owner has accepted it, type: boolean }
                       required: [ id, code, severity, subjects, sentence ]
-                  unprotected:
-                    description: the remaining setup steps, each with the command to run; superseded by `risks`
-                    type: array
-                    items:
-                      type: object
-                      properties:
-                        code:
-                          type: string
-                          enum: [ restart-needed, no-proxmox, no-channel, no-heartbeat, no-power-device, no-reset, outlet-unproven, runs-in-unmatched, unrecoverable-host, no-alert-path, circular-dependency, plan-cannot-finish, stays-off, dry-run ]
-                        sentence: { type: string }
-                        command: { type: string }
-                        isLimit: { description: "true if it takes more hardware, another layout or act mode to close the gap", type: boolean }
-                      required: [ code, sentence, command ]
                   hosts:
                     type: array
                     items: { $ref: "#/components/schemas/Host" }
@@ -340,16 +323,13 @@ paths:
                     type: array
                     items: { $ref: "#/components/schemas/Event" }
                     description: the most recent events, oldest first
-                required: [ version, at, started, configuration, mode, round, health, referencesAnswer, storms, brokenProbes, hosts, references, devices, otherOutlets, operations, requests, events ]
+                required: [ version, at, started, configuration, mode, round, health, referencesAnswer, storms, brokenProbes, headline, summary, problems, risks, protection, hosts, references, devices, otherOutlets, operations, requests, events ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/hosts/{host}:
     get:
       tags: [ hosts ]
       operationId: host
-      description: |-
-        Returns a host’s probe results, safety guards and next planned step.
-
-        These fields also appear under their former names: `operations` as `plans`, `requests` as `claims`, `host.probes` as `channels`.
+      description: Returns a host’s probe results, safety guards and next planned step.
       parameters:
         - name: host
           in: path
@@ -387,10 +367,7 @@ paths:
     get:
       tags: [ events ]
       operationId: events
-      description: |-
-        The event history.
-
-        These fields also appear under their former names: `events[].operation` as `intent`.
+      description: The event history.
       parameters:
         - name: host
           in: query
@@ -406,11 +383,6 @@ paths:
           in: query
           required: false
           description: return only events for this power operation
-          schema: { type: string, maxLength: 64 }
-        - name: intent
-          in: query
-          required: false
-          description: former name of `operation`
           schema: { type: string, maxLength: 64 }
         - name: since
           in: query
@@ -466,10 +438,7 @@ paths:
     get:
       tags: [ health ]
       operationId: health
-      description: |-
-        Returns the health of the watchdog itself. The HTTP status is always 200. See also /healthz and /readyz.
-
-        These fields also appear under their former names: `proved.healthy` as `well`.
+      description: Returns the health of the watchdog itself. The HTTP status is always 200. See also /healthz and /readyz.
       responses:
         "200":
           description: Success.
@@ -485,8 +454,6 @@ paths:
         Streams new events as server-sent events, with the event’s ID in `id` and its JSON in `data`. With `after`, stored events are sent first, so that no events are missed after reconnecting.
 
         Available only on the Unix socket.
-
-        These fields also appear under their former names: `operation` as `intent`.
       parameters:
         - name: host
           in: query
@@ -502,11 +469,6 @@ paths:
           in: query
           required: false
           description: return only events for this power operation
-          schema: { type: string, maxLength: 64 }
-        - name: intent
-          in: query
-          required: false
-          description: former name of `operation`
           schema: { type: string, maxLength: 64 }
         - name: after
           in: query
@@ -528,8 +490,6 @@ paths:
         Submits a command to switch power, pause, resume, start or end maintenance, clear a lockout, accept a replaced device, or postpone a power failure stage.
 
         On the HTTP port, the caller must have the operator role.
-
-        These fields also appear under their former names: `operation` as `intent`.
       security:
         - token: [ operator ]
       requestBody:
@@ -815,11 +775,11 @@ paths:
                             at: { $ref: "#/components/schemas/Future" }
                           required: [ what, at ]
                         status:
-                          description: whether the problem is being handled, needs you or is over; absent in older versions
                           type: string
                           enum: [ handled, needs-you, over ]
+                          description: whether the problem is being handled, needs you or is over
                         needsPerson: { type: boolean }
-                        hasRingReason: { description: "whether the problem has a reason to ring under `ring: when-needed`; absent in older versions", type: boolean }
+                        hasRingReason: { type: boolean, description: "whether the problem has a reason to ring under `ring: when-needed`" }
                         action: { description: what the operator needs to know or do, type: string }
                         advice:
                           description: set if `action` ends with a command for a host whose recovery is blocked
@@ -862,17 +822,14 @@ paths:
                         acknowledgedBy: { type: string }
                         silenced: { type: boolean, description: whether all of the problem’s alerts are silenced }
                         runbook: { description: the anchor of the runbook section for this problem, type: string }
-                      required: [ id, kind, severity, planned, title, needsPerson, consequences, since, alerts, silenced ]
+                      required: [ id, kind, severity, planned, title, status, needsPerson, hasRingReason, consequences, since, alerts, silenced ]
                 required: [ problems ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/alerts:
     get:
       tags: [ alerts ]
       operationId: alerts
-      description: |-
-        Lists firing and past alerts.
-
-        These fields also appear under their former names: `alerts[].notified` as `told`.
+      description: Lists firing and past alerts.
       parameters:
         - name: status
           in: query
@@ -909,10 +866,7 @@ paths:
     get:
       tags: [ alerts ]
       operationId: alert
-      description: |-
-        Returns one alert with its timeline and the delivery status of its notifications.
-
-        These fields also appear under their former names: `alert.notified` as `told`, `inhibits` as `folded`.
+      description: Returns one alert with its timeline and the delivery status of its notifications.
       parameters:
         - name: id
           in: path
@@ -1666,8 +1620,6 @@ paths:
         Inspects a Proxmox node’s watchdog. Takes a few seconds.
 
         On the HTTP port, the caller must be logged in or connect from localhost.
-
-        These fields also appear under their former names: `request` as `wish`.
       parameters:
         - name: node
           in: path
@@ -1799,8 +1751,6 @@ paths:
         Returns the progress of arming or disarming a node’s watchdog, without contacting the node.
 
         On the HTTP port, the caller must be logged in or connect from localhost.
-
-        These fields also appear under their former names: `request` as `wish`.
       parameters:
         - name: node
           in: path
@@ -2519,7 +2469,6 @@ paths:
                               risk: { description: the code of the risk that the line describes, type: string }
                             required: [ topic, severity, sentence ]
                         risks:
-                          description: the other risks of the host, accepted or not
                           type: array
                           items:
                             type: object
@@ -2539,6 +2488,7 @@ paths:
                               isLimit: { description: "true if it takes more hardware, another layout or act mode to remove it", type: boolean }
                               accepted: { description: true if the owner has accepted it, type: boolean }
                             required: [ id, code, severity, subjects, sentence ]
+                          description: the other risks of the host, accepted or not
                         unseen:
                           type: array
                           items: { type: string }
@@ -2587,7 +2537,7 @@ paths:
                               reason: { type: string }
                               replicaAgeMs: { description: the age of the replica from which the guest would start, type: number }
                             required: [ id, name, outcome ]
-                      required: [ host, severity, summary, lines, unseen, recovery, guests ]
+                      required: [ host, severity, summary, lines, risks, unseen, recovery, guests ]
                 required: [ hosts ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/report:
@@ -2618,12 +2568,11 @@ paths:
                     type: array
                     items: { type: string }
                   riskIds:
-                    description: the names of the risks under `attention`
                     readOnly: true
+                    description: the names of the risks under `attention`
                     type: array
                     items: { type: string }
                   risks:
-                    description: the entries of `attention` that are risks, each with its name
                     type: array
                     items:
                       type: object
@@ -2631,6 +2580,7 @@ paths:
                         id: { type: string }
                         sentence: { type: string }
                       required: [ id, sentence ]
+                    description: the entries of `attention` that are risks, each with its name
                   ignored:
                     readOnly: true
                     description: the alerts that are ignored, silenced or disabled, but whose cause is present
@@ -2641,7 +2591,7 @@ paths:
                     description: lines about recovery, batteries, backups, updates and the last seven days
                     type: array
                     items: { type: string }
-                required: [ title, attention, unknown, ignored, summary ]
+                required: [ title, attention, unknown, riskIds, risks, ignored, summary ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/dry-run:
     get:
@@ -2752,7 +2702,6 @@ paths:
                         risk: { description: the code of the risk that the line describes, type: string }
                       required: [ topic, severity, sentence ]
                   risks:
-                    description: the other risks of the host, accepted or not
                     type: array
                     items:
                       type: object
@@ -2772,6 +2721,7 @@ paths:
                         isLimit: { description: "true if it takes more hardware, another layout or act mode to remove it", type: boolean }
                         accepted: { description: true if the owner has accepted it, type: boolean }
                       required: [ id, code, severity, subjects, sentence ]
+                    description: the other risks of the host, accepted or not
                   unseen:
                     type: array
                     items: { type: string }
@@ -2820,7 +2770,7 @@ paths:
                         reason: { type: string }
                         replicaAgeMs: { description: the age of the replica from which the guest would start, type: number }
                       required: [ id, name, outcome ]
-                required: [ host, severity, summary, lines, unseen, recovery, guests ]
+                required: [ host, severity, summary, lines, risks, unseen, recovery, guests ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/guest-watchdog:
     get:
@@ -4116,10 +4066,7 @@ paths:
     get:
       tags: [ ups ]
       operationId: ups
-      description: |-
-        The status of each UPS, the progress of the current power failure, and past power failures.
-
-        These fields also appear under their former names: `outage.stage` as `phase`, `ended[].stage` as `phase`.
+      description: The status of each UPS, the progress of the current power failure, and past power failures.
       responses:
         "200":
           description: Success.
@@ -4841,10 +4788,7 @@ paths:
     get:
       tags: [ healthz ]
       operationId: healthz
-      description: |-
-        A health check for load balancers and Kubernetes. If `http.read` is `login`, unauthenticated callers receive only `live` and `ready`.
-
-        These fields also appear under their former names: `proved.healthy` as `well`.
+      description: A health check for load balancers and Kubernetes. If `http.read` is `login`, unauthenticated callers receive only `live` and `ready`.
       responses:
         "200":
           description: The probe loop is running and the state database is writable.
@@ -4875,10 +4819,7 @@ paths:
     get:
       tags: [ readyz ]
       operationId: readyz
-      description: |-
-        A health check for load balancers and Kubernetes. If `http.read` is `login`, unauthenticated callers receive only `live` and `ready`.
-
-        These fields also appear under their former names: `proved.healthy` as `well`.
+      description: A health check for load balancers and Kubernetes. If `http.read` is `login`, unauthenticated callers receive only `live` and `ready`.
       responses:
         "200":
           description: The probe loop is running, the state database is writable, and the initial probes have finished.
@@ -5493,7 +5434,6 @@ components:
           items: { $ref: "#/components/schemas/Unread" }
           description: the Proxmox API queries that failed
         troubles:
-          description: the cluster’s problems, most severe first
           type: array
           items:
             type: object
@@ -5503,7 +5443,8 @@ components:
                 enum: [ critical, warning ]
               sentence: { type: string, description: a description of the problem }
             required: [ severity, sentence ]
-      required: [ name, trusted, viewsAgree, differences, nodes, guests, storages, replication, tasks, notRead ]
+          description: the cluster’s problems, most severe first
+      required: [ name, trusted, viewsAgree, differences, nodes, guests, storages, replication, tasks, notRead, troubles ]
     ClusterNode:
       type: object
       properties:
@@ -5743,7 +5684,7 @@ components:
           enum: [ qemu, lxc ]
         name: { type: string }
         node: { type: string }
-        state: { description: "the state as the page shows it: `running`, `starting`, `hung`, `frozen`, `down`, `stopped`, `shut down`, `node off`, `unknown`, `template`, or the name of a lock or of a QEMU run state", type: string }
+        state: { type: string, description: "the state as the page shows it: `running`, `starting`, `hung`, `frozen`, `down`, `stopped`, `shut down`, `node off`, `unknown`, `template`, or the name of a lock or of a QEMU run state" }
         running:
           description: whether the guest is running; false for a frozen VM, null if unknown
           type: [ boolean, "null" ]
@@ -5751,7 +5692,7 @@ components:
         shouldRun:
           description: whether onboot or HA requires the guest to run; null if its settings are unknown
           type: [ boolean, "null" ]
-        down: { description: "true if the guest is stopped but should be running, unless it is exempted by a tag or by planned work", type: boolean }
+        down: { type: boolean, description: "true if the guest is stopped but should be running, unless it is exempted by a tag or by planned work" }
         template: { type: boolean }
         tags:
           type: array
@@ -5775,7 +5716,7 @@ components:
         backedUp: { description: whether an enabled backup job covers the guest, type: boolean }
         lastBackup: { description: the time of the last successful backup in the Proxmox task history, $ref: "#/components/schemas/Past" }
         ageMs: { type: number, description: the age of the guest’s data in milliseconds }
-      required: [ id, vmid, type, name, node, running, shouldRun, template, tags, addresses, uptimeS, cpuRatio, cpus, memoryBytes, memoryMaxBytes, ageMs ]
+      required: [ id, vmid, type, name, node, state, running, shouldRun, down, template, tags, addresses, uptimeS, cpuRatio, cpus, memoryBytes, memoryMaxBytes, ageMs ]
     HistoryLine:
       type: object
       properties:

@@ -49,7 +49,6 @@ const SLOW_TEST_PATTERNS = [
   'src/store/{open,**/*.property}.test.ts',
   'test/golden/config/released.test.ts',
   'test/power-devices/kasa/protocols.test.ts',
-  'test/released/clients.test.ts',
   'test/sim/dependencies/stories.test.ts',
 ]
 

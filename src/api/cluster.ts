@@ -32,7 +32,6 @@ export const guestSchema = z.object({
   node: z.string(),
   state: z
     .string()
-    .optional()
     .describe(
       'the state as the page shows it: `running`, `starting`, `hung`, `frozen`, `down`, `stopped`, `shut down`, `node off`, `unknown`, `template`, or the name of a lock or of a QEMU run state',
     ),
@@ -44,7 +43,6 @@ export const guestSchema = z.object({
     .describe('whether onboot or HA requires the guest to run; null if its settings are unknown'),
   down: z
     .boolean()
-    .optional()
     .describe('true if the guest is stopped but should be running, unless it is exempted by a tag or by planned work'),
   template: z.boolean(),
   tags: z.array(z.string()),
@@ -227,7 +225,7 @@ export const clusterSchema = z.object({
   tasks: z.array(runningTaskSchema).describe('the running tasks'),
   ceph: z.object({ health: z.string(), checks: z.array(z.string()) }).optional(),
   notRead: z.array(readFailureSchema).describe('the Proxmox API queries that failed'),
-  troubles: z.array(siteProblemSchema).optional().describe('the cluster’s problems, most severe first'),
+  troubles: z.array(siteProblemSchema).describe('the cluster’s problems, most severe first'),
 })
 export type Cluster = z.infer<typeof clusterSchema>
 

@@ -20,20 +20,27 @@ export type EventsResponse = z.infer<typeof eventListSchema>
 
 export const MAX_EVENTS = 1000
 
-export const eventsQuery = z.strictObject({
-  host: z.string().max(255).optional().describe('return only events for this host'),
-  code: z.string().max(64).optional().describe('return only events with this code'),
-  operation: z.string().max(64).optional().describe('return only events for this power operation'),
-  intent: z.string().max(64).optional().describe('former name of `operation`'),
-  since: isoTimestampSchema.optional().describe('return only events at or after this time'),
-  after: z.coerce.number().int().min(0).optional().describe('return only events with an ID higher than this'),
-  limit: z.coerce
-    .number()
-    .int()
-    .min(1)
-    .max(MAX_EVENTS)
-    .default(100)
-    .describe('the maximum number of events; the newest are returned, or the oldest if `after` is set'),
-})
+function explainRemovedParameter(issue: z.core.$ZodRawIssue): string | undefined {
+  const hasIntent = issue.code === 'unrecognized_keys' && issue.keys.includes('intent')
+  return hasIntent ? 'The parameter `intent` is now called `operation`' : undefined
+}
 
-export const streamQuery = eventsQuery.pick({ host: true, code: true, operation: true, intent: true, after: true })
+export const eventsQuery = z.strictObject(
+  {
+    host: z.string().max(255).optional().describe('return only events for this host'),
+    code: z.string().max(64).optional().describe('return only events with this code'),
+    operation: z.string().max(64).optional().describe('return only events for this power operation'),
+    since: isoTimestampSchema.optional().describe('return only events at or after this time'),
+    after: z.coerce.number().int().min(0).optional().describe('return only events with an ID higher than this'),
+    limit: z.coerce
+      .number()
+      .int()
+      .min(1)
+      .max(MAX_EVENTS)
+      .default(100)
+      .describe('the maximum number of events; the newest are returned, or the oldest if `after` is set'),
+  },
+  { error: explainRemovedParameter },
+)
+
+export const streamQuery = eventsQuery.pick({ host: true, code: true, operation: true, after: true })

@@ -6,7 +6,6 @@ import { checkResultSchema } from './checks.ts'
 import * as clusters from './cluster.ts'
 import { API_ERRORS, apiErrorSchema } from './errors.ts'
 import { eventSchema } from './events.ts'
-import { LEGACY_FIELD_NAMES } from './former-names.ts'
 import { HOOK_ROUTES, type HookRoute, hookResponse } from './hooks.ts'
 import * as power from './power.ts'
 import { rebootSchema } from './reboots.ts'
@@ -159,7 +158,7 @@ function buildHealthOperation(operationId: string, successDescription: string): 
   const access = 'If `http.read` is `login`, unauthenticated callers receive only `live` and `ready`.'
   return {
     operationId,
-    description: `A health check for load balancers and Kubernetes. ${access}\n\n${describeLegacyFieldNames('health')}`,
+    description: `A health check for load balancers and Kubernetes. ${access}`,
     responses: {
       200: { description: successDescription, content },
       503: { description: 'The check failed. The response body lists the reasons.', content },
@@ -225,9 +224,7 @@ function buildRouteOperation(name: string, route: Route, schema: Schema): OpenAp
   const content = stream ? { 'text/event-stream': { 'x-itemSchema': schema } } : jsonContent(schema)
   return {
     operationId: name,
-    description: [description, ACCESS_NOTES[accessLevel], describeLegacyFieldNames(name)]
-      .filter((part) => part !== '')
-      .join('\n\n'),
+    description: [description, ACCESS_NOTES[accessLevel]].filter((part) => part !== '').join('\n\n'),
     ...(accessLevel === 'operator' && { security: [{ token: ['operator'] }] }),
     query,
     body,
@@ -238,13 +235,6 @@ function buildRouteOperation(name: string, route: Route, schema: Schema): OpenAp
       }),
     },
   }
-}
-
-function describeLegacyFieldNames(route: string): string {
-  const fields = Object.entries(LEGACY_FIELD_NAMES[route] ?? {}).map(
-    ([path, formerName]) => `\`${path}\` as \`${formerName}\``,
-  )
-  return fields.length === 0 ? '' : `These fields also appear under their former names: ${fields.join(', ')}.`
 }
 
 function buildErrorResponse(): object {
@@ -286,8 +276,7 @@ function buildResponseSchemas(responses: readonly z.ZodType[]) {
     uri: (id) => schemaRef(id).$ref,
     override: ({ jsonSchema }) => {
       removeRedundantConstraints(jsonSchema)
-      // Additional properties are allowed, because responses may gain fields and also include renamed fields under
-      // their old names.
+      // Additional properties are allowed, because responses may gain fields.
       if (jsonSchema.additionalProperties === false) delete jsonSchema.additionalProperties
     },
   })

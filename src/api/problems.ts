@@ -22,15 +22,9 @@ export const problemSchema = z.object({
     })
     .optional()
     .describe('when the current action is expected to finish'),
-  status: z
-    .enum(PROBLEM_STATUSES)
-    .optional()
-    .describe('whether the problem is being handled, needs you or is over; absent in older versions'),
+  status: z.enum(PROBLEM_STATUSES).describe('whether the problem is being handled, needs you or is over'),
   needsPerson: z.boolean(),
-  hasRingReason: z
-    .boolean()
-    .optional()
-    .describe('whether the problem has a reason to ring under `ring: when-needed`; absent in older versions'),
+  hasRingReason: z.boolean().describe('whether the problem has a reason to ring under `ring: when-needed`'),
   action: z.string().optional().describe('what the operator needs to know or do'),
   advice: z
     .object({

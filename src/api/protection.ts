@@ -1,11 +1,10 @@
 import { z } from 'zod'
 
-/** `area` and `state` are not enums, because released clients would reject a new value. */
 export const protectionSchema = z.object({
-  area: z.string().describe('`guests`, `applications`, `services`, `hosts` or `power`'),
+  area: z.enum(['guests', 'applications', 'services', 'hosts', 'power']),
   state: z
-    .string()
-    .describe('`on`, `partial`, `watched` (only reported), `dry-run`, `paused`, `blocked`, `off` or `unknown`'),
+    .enum(['on', 'partial', 'watched', 'dry-run', 'paused', 'blocked', 'off', 'unknown'])
+    .describe('`watched` means that a failure is only reported'),
   sentence: z.string(),
   command: z.string().optional().describe('the command that turns on what is missing, or explains what blocks it'),
   omission: z

@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import { PROTECTION_GAP_CODES } from '../core/codes.ts'
 import { PRESENCE_STATES, RESPONSIBLE_PARTIES } from '../core/state/features/presence.ts'
 import { alertingSummarySchema, selfCheckSchema } from './alerts.ts'
 import { applicationCountsSchema } from './applications.ts'
@@ -9,7 +8,7 @@ import { deviceStatusSchema, outletSchema, powerOperationSchema, powerRequestSch
 import { problemSchema } from './problems.ts'
 import { protectionSchema } from './protection.ts'
 import { riskSchema } from './risks.ts'
-import { futureTimeSchema, isoTimestampSchema, pastTimeSchema, siteProblemSchema } from './values.ts'
+import { futureTimeSchema, isoTimestampSchema, pastTimeSchema } from './values.ts'
 
 export const healthSchema = z.object({
   live: z.boolean().describe('whether the probe loop is running and the state can be written'),
@@ -142,24 +141,8 @@ export const referenceTargetSchema = z.object({
   probes: z.array(probeStatusSchema),
 })
 
-const protectionGapSchema = z.object({
-  code: z.enum(PROTECTION_GAP_CODES),
-  sentence: z.string(),
-  command: z.string(),
-  isLimit: z
-    .boolean()
-    .optional()
-    .describe('true if it takes more hardware, another layout or act mode to close the gap'),
-})
-
-/** A watchdog of version 0.5.0 sends two further codes, which are also under its `risks`. */
-function dropUnknownGaps(gaps: unknown): unknown {
-  return Array.isArray(gaps) ? gaps.filter((gap) => PROTECTION_GAP_CODES.includes(gap?.code)) : gaps
-}
-
-/** `tone` is not an enum, because released clients would reject a new value. */
 const headlineSchema = z.object({
-  tone: z.string().describe('`ok`, `info`, `unknown`, `warning` or `critical`'),
+  tone: z.enum(['ok', 'info', 'unknown', 'warning', 'critical']),
   sentence: z.string(),
   note: z.string().optional().describe('what still works, or what is not watched'),
   problem: z.string().optional().describe('the ID of the problem that the sentence names'),
@@ -170,7 +153,7 @@ const tallySchema = z.object({ up: z.int(), down: z.int(), unknown: z.int() })
 /** `needsOwner` is not a boolean, because a dashboard would show a missing answer as false. */
 const summarySchema = z.object({
   needsOwner: z
-    .string()
+    .enum(['yes', 'later', 'no', 'unknown'])
     .describe(
       '`yes`, `later` for a warning that can wait, `no`, or `unknown` if this instance cannot tell; only `no` is an all-clear',
     ),
@@ -197,29 +180,19 @@ export const statusResponse = z.object({
   isSingleNode: z.boolean().optional().describe('true if the site has only one Proxmox node'),
   storms: z.array(z.object({ cluster: z.string(), since: pastTimeSchema })),
   brokenProbes: z.array(z.string()).describe('the probes that cannot run'),
-  headline: headlineSchema.optional().describe('the headline of the page; absent in older versions'),
-  summary: summarySchema
-    .optional()
-    .describe('whether you are needed, and the counts of the headline, for dashboards; absent in older versions'),
-  problems: z.array(problemSchema).optional().describe('the current problems and planned work, most important first'),
+  headline: headlineSchema.describe('the headline of the page'),
+  summary: summarySchema.describe('whether you are needed, and the counts of the headline, for dashboards'),
+  problems: z.array(problemSchema).describe('the current problems and planned work, most important first'),
   pastReboots: z
     .int()
     .optional()
     .describe('how many of the critical alerts only record a reboot whose problem is over, if any'),
-  troubles: z
-    .array(siteProblemSchema)
-    .optional()
-    .describe('the problems with hosts, power and clusters, most severe first; superseded by `problems`'),
-  risks: z.array(riskSchema).optional().describe('what would go wrong in a failure, by cause, the gravest first'),
-  protection: z.array(protectionSchema).optional().describe('what the watchdog would repair now, and what is off'),
+  risks: z.array(riskSchema).describe('what would go wrong in a failure, by cause, the gravest first'),
+  protection: z.array(protectionSchema).describe('what the watchdog would repair now, and what is off'),
   inspectedRisks: z
     .array(riskSchema)
     .optional()
     .describe('the further risks that the latest audit, report and reload have found; only on the Unix socket'),
-  unprotected: z
-    .preprocess(dropUnknownGaps, z.array(protectionGapSchema))
-    .optional()
-    .describe('the remaining setup steps, each with the command to run; superseded by `risks`'),
   hosts: z.array(hostStatusSchema),
   applications: applicationCountsSchema.optional().describe('the applications in the guests, if they are watched'),
   references: z.array(referenceTargetSchema),
@@ -229,4 +202,6 @@ export const statusResponse = z.object({
   requests: z.array(powerRequestSchema).describe('active power requests'),
   events: z.array(eventSchema).describe('the most recent events, oldest first'),
 })
-export type Status = z.infer<typeof statusResponse>
+export type StatusResponse = z.infer<typeof statusResponse>
+/** The status before the site has been assessed. The headline and the summary are computed from it. */
+export type Status = Omit<StatusResponse, 'headline' | 'summary'>

@@ -24,7 +24,7 @@ export const whatIfSchema = z.object({
       risk: z.string().optional().describe('the code of the risk that the line describes'),
     }),
   ),
-  risks: z.array(riskSchema).optional().describe('the other risks of the host, accepted or not'),
+  risks: z.array(riskSchema).describe('the other risks of the host, accepted or not'),
   unseen: z.array(z.string()).describe('information that was unavailable for the prediction'),
   recovery: z.object({
     outcome: z.enum(RECOVERY_OUTCOMES),
@@ -97,10 +97,9 @@ export const WHAT_IF_ROUTES = {
       title: z.string(),
       attention: sentencesSchema.describe('what needs attention, the most severe first'),
       unknown: sentencesSchema.describe('what could not be checked'),
-      riskIds: sentencesSchema.optional().describe('the names of the risks under `attention`'),
+      riskIds: sentencesSchema.describe('the names of the risks under `attention`'),
       risks: z
         .array(z.object({ id: z.string(), sentence: z.string() }))
-        .optional()
         .describe('the entries of `attention` that are risks, each with its name'),
       ignored: sentencesSchema.describe(
         'the alerts that are ignored, silenced or disabled, but whose cause is present',

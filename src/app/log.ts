@@ -32,9 +32,7 @@ export function createLog(level: string, stream: NodeJS.WriteStream = process.st
 
 /** Writes an event to the log at the level of its severity. */
 export function logEvent(log: Log, event: Event): void {
-  const { severity, at, sentence, operation, ...about } = event
-  // The operation is logged as `intent`, because existing log queries rely on that field name.
-  const fields = operation === undefined ? about : { ...about, intent: operation }
+  const { severity, at, sentence, ...fields } = event
   log[LOG_LEVEL_BY_SEVERITY[severity]](fields, sentence)
 }
 

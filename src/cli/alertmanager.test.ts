@@ -64,7 +64,7 @@ describe('alertmanager check', () => {
         { code: 'watchdog-slow', severity: 'warning', line: 8, column: 24, path: 'route.routes[0].repeat_interval' },
       ],
       routes: {
-        deadMan: [{ receiver: 'relay', notifies: true, tellsSomebody: true, everyMs: 600_000 }],
+        deadMan: [{ receiver: 'relay', notifies: true, everyMs: 600_000 }],
         critical: [{ receiver: 'relay' }],
       },
       receiver: expect.stringContaining('webhook_configs:'),

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { alertingWithProblems, LEGS } from '../../test/faces/alert-situation.ts'
 import { healthyViews } from '../../test/faces/cluster-situation.ts'
 import { run } from '../../test/faces/command-line.ts'
@@ -8,10 +8,8 @@ import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import {
   alertListSchema,
   alertReportSchema,
-  channelTestRequest,
   channelTestResponse,
   deliveryListSchema,
-  drillRequest,
   drillSchema,
   silenceListSchema,
 } from '../api/alerts.ts'
@@ -143,14 +141,14 @@ describe('alerts', () => {
     expect(await silence(matcher)).toMatchObject({ code: 0, err })
   })
 
-  it('alerts unignore ends every acceptance of a risk by its name, or by its released name', async () => {
+  it('alerts unignore ends every acceptance of a risk by its name', async () => {
     const accept = (id: number, risk: string) => {
       const matchers = ['ignored', JSON.stringify({ id: risk, severity: 'warning', subjects: [], alerts: [] })]
       return { id, matchers, startsMs: 0, endsMs: 2e14, by: 'cli:anna', comment: '' }
     }
     alerting.silenced = [accept(3, 'one-channel'), accept(4, 'no-way-up'), accept(5, 'one-channel')]
     expect(await ask('unignore', 'one-channel')).toMatchObject({ code: 0 })
-    expect(await ask('unignore', 'no-way-back')).toMatchObject({ code: 0 })
+    expect(await ask('unignore', 'no-way-up')).toMatchObject({ code: 0 })
     expect(await ask('unignore', 'dry-run')).toMatchObject({ code: 1, err: expect.stringContaining('alerts silences') })
     expect(alerting.asked.map(([, id]) => id)).toEqual([3, 5, 4])
   })
@@ -212,16 +210,6 @@ describe('alerts', () => {
     alerting.legs = LEGS.slice(0, 2)
     expect(await ask('drill', '--channel', 'phone')).toMatchObject({ code: 0, err: '' })
     expect(alerting.asked.at(-1)).toEqual(['drill', 'phone'])
-  })
-
-  it('alerts test --ring claims no ring if the watchdog is too old for it', async () => {
-    // The request of 0.6.0 had the fields that a drill has.
-    const oldSchema = vi
-      .spyOn(channelTestRequest, 'safeParse')
-      .mockImplementation((body) => drillRequest.safeParse(body))
-    onTestFinished(() => oldSchema.mockRestore())
-    expect(await ask('test', '--ring')).toMatchObject({ code: 76, out: '', err: expect.stringContaining('too old') })
-    expect((await ask('test')).out).toContain('1 of 3 failed.')
   })
 
   it('alerts test sends through all channels or the given one', async () => {

@@ -1,6 +1,5 @@
 import type { DrillChannelResult } from '../api/alerts.ts'
 import { wrap } from '../core/layout.ts'
-import { isNameOfRisk } from '../core/risk-catalog/released.ts'
 import { parseDurationOption } from './arguments.ts'
 import { type Cli, fail } from './cli.ts'
 import { type Reply, resolveClient } from './client.ts'
@@ -135,7 +134,7 @@ export async function removeAcceptance(cli: Cli, name: string): Promise<ExitStat
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('silences')
   if (!reply.ok) return fail(cli, reply)
-  const rules = reply.value.ignored?.filter(({ risk }) => risk !== undefined && isNameOfRisk(name, risk)) ?? []
+  const rules = reply.value.ignored?.filter(({ risk }) => risk === name) ?? []
   if (rules.length === 0) {
     const sentence = `Found no accepted risk called ${sanitizeLine(name)}. Run \`alerts silences\`, and use an ID from that list.`
     return fail(cli, { exit: 'no', sentence })
@@ -190,12 +189,6 @@ export async function testChannels(
   const { json, ring } = options
   const channel = await canonicalName(found.client, 'channel', options.channel)
   const reply = await found.client.call('testChannels', { body: { channel, ring }, timeoutMs: DRILL_TIMEOUT_MS })
-  // Up to 0.6.0, the watchdog rejects the whole request with these words.
-  if (!reply.ok && reply.sentence.includes('Unrecognized key: "ring"')) {
-    const sentence =
-      'Nothing was sent, because the running watchdog is too old for --ring. Restart it to finish the upgrade.'
-    return fail(cli, { exit: 'protocol', sentence })
-  }
   const status = printChannelResults(cli, reply, json, 'accepted the message')
   if (!reply.ok || ring !== true || json === true) return status
   for (const result of reply.value.legs.filter(({ ok }) => ok))

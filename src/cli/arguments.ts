@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Argument, type Command, InvalidArgumentError } from 'commander'
 import { closestMatch } from '../config/problems/closest-match.ts'
 import type { TimeZoneCalendar } from '../core/history/calendar.ts'
 import type { Failure, Result } from '../core/result.ts'
@@ -27,6 +27,15 @@ export function createIntegerParser(min: number, max: number): (text: string) =>
     if (/^\d+$/.test(text) && value >= min && value <= max) return value
     throw new InvalidArgumentError(`Expected a whole number from ${min} to ${max}.`)
   }
+}
+
+/** Makes the error for a choice that `argument` no longer has name the choice that replaces it. */
+export function explainRemovedChoice(argument: Argument, removed: string, current: string): Argument {
+  const parseChoice = argument.parseArg
+  return argument.argParser((text, previous) => {
+    if (text === removed) throw new InvalidArgumentError(`It is now called ${current}.`)
+    return parseChoice?.(text, previous)
+  })
 }
 
 /** Collects the values of a repeatable commander option. */

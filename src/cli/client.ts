@@ -3,7 +3,6 @@ import { request } from 'node:http'
 import { dirname, join, resolve } from 'node:path'
 import type { z } from 'zod'
 import { apiErrorSchema } from '../api/errors.ts'
-import { withLegacyFieldAliases } from '../api/former-names.ts'
 import { ROUTES, type RouteName } from '../api/routes.ts'
 import { SOCKET_NAME } from '../api/socket-name.ts'
 import { DEFAULT_CONFIG_FILES, DEFAULT_STATE_DIRECTORY, locateConfigFile } from '../config/locate.ts'
@@ -57,10 +56,8 @@ export class Client {
     if (body === undefined) return this.#incompatibleServerError('its response is not JSON')
     if (status >= 400 && !('refusalStatus' in route && route.refusalStatus === status))
       return this.#failureFromResponse(status, body)
-    const parsed = route.response.safeParse(withLegacyFieldAliases(name, body))
-    // Parsing drops the deprecated field names from the response. They are added back here, because `--json` must still
-    // print them.
-    if (parsed.success) return { ok: true, value: withLegacyFieldAliases(name, parsed.data) as RouteResponse<Name> }
+    const parsed = route.response.safeParse(body)
+    if (parsed.success) return { ok: true, value: parsed.data as RouteResponse<Name> }
     const issue = parsed.error.issues[0]
     return this.#incompatibleServerError(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'unexpected response'}`)
   }

@@ -1,6 +1,5 @@
 import { type ClientRequest, request } from 'node:http'
 import { type Event, eventSchema } from '../api/events.ts'
-import { withLegacyFieldAliases } from '../api/former-names.ts'
 import { ROUTES } from '../api/routes.ts'
 import { parseJson } from '../core/json.ts'
 import type { Result } from '../core/result.ts'
@@ -72,6 +71,5 @@ function handleStreamResponse(
 function parseEventFrame(frame: string): Event | undefined {
   const data = frame.split('\n').find((line) => line.startsWith('data: '))
   if (data === undefined) return undefined
-  const payload = withLegacyFieldAliases('stream', parseJson(data.slice('data: '.length)))
-  return withLegacyFieldAliases('stream', eventSchema.safeParse(payload).data)
+  return eventSchema.safeParse(parseJson(data.slice('data: '.length))).data
 }

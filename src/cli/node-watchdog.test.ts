@@ -10,7 +10,7 @@ import { FakeWatchdogMuxShell } from '../../test/support/engine/node-watchdog/mu
 import { createTestRunner } from '../../test/support/engine/runner.ts'
 import { MemoryServiceJournal } from '../../test/support/engine/service-journal.ts'
 import { PacedClock } from '../app/system-clock.ts'
-import { toAuditJson } from '../core/risk-catalog/released.ts'
+import { toAuditJson } from '../core/risk-catalog/outputs.ts'
 import { createRisk } from '../core/risk-catalog/risk.ts'
 import { createDisarmStore, DisarmService } from '../engine/node-watchdog/disarm-service.ts'
 

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest'
 import { TEST_REGISTRIES } from '../../test/support/config/registries.ts'
-import { toConfigurationWarning } from '../core/risk-catalog/released.ts'
 import { toAlertPolicy } from './alerting.ts'
 import { parseConfiguration } from './load.ts'
 import { formatProblems } from './problem.ts'
@@ -168,16 +167,15 @@ describe('the alert policy', () => {
 })
 
 describe('alerting risks', () => {
-  const codes = (text: string) =>
-    findConfigurationRisks(accepted(text)).map((risk) => toConfigurationWarning(risk).code)
+  const codes = (text: string) => findConfigurationRisks(accepted(text)).map(({ code }) => code)
 
   it('mode act is a risk with no channel, a single channel or no heartbeat', () => {
-    expect(codes('mode: act')).toContain('acting-untold')
-    expect(codes('mode: dry-run')).not.toContain('acting-untold')
+    expect(codes('mode: act')).toContain('no-channel')
+    expect(codes('mode: dry-run')).not.toContain('no-channel')
     const one = codes('mode: act\nchannels: [{ name: chat, type: chat, webhook: { env: A } }]')
     expect(one).toEqual(expect.arrayContaining(['one-channel', 'nobody-outside']))
     const good = codes(`mode: act\n${CHANNELS}heartbeats: [{ name: hc, type: ping, url: { env: U } }]`)
-    for (const code of ['acting-untold', 'one-channel', 'nobody-outside']) expect(good).not.toContain(code)
+    for (const code of ['no-channel', 'one-channel', 'nobody-outside']) expect(good).not.toContain(code)
   })
 
   it('unrouted critical alerts and channels in no chain are risks', () => {

@@ -39,21 +39,14 @@ it.each([
   ['stages: []', true],
   ['stayUp: false', false],
   [`stages: ${STAGES}`, undefined],
-  [`phases: ${STAGES}`, undefined],
 ])('the watchdog’s host stays up unless the owner has written stages or declined: "%s"', (line, stayUp) => {
   expect(load(line).stayUp).toBe(stayUp)
 })
 
-it('`ups.phases` still means `ups.stages`', () => {
-  expect(load(`phases: ${STAGES}`)).toStrictEqual(load(`stages: ${STAGES}`))
+it.each(['', 'stages: []'])('the error for `ups.phases` names `stages`, also beside "%s"', (line) => {
+  expect(load(`phases: ${STAGES}`, line)).toBe('c.yaml:5:3: ups.phases: `phases` is now called `stages`; rename it')
 })
 
-it.each([STAGES, '[]'])('`ups.phases` is refused beside `stages: %s`', (stages) => {
-  expect(load(`stages: ${stages}`, `phases: ${STAGES}`)).toBe(
-    'c.yaml:6:11: ups.phases: `phases` (the former name of `stages`) and `stages` are both set; keep only `stages`',
-  )
-})
-
-it.each(['stages', 'phases'])('a problem in `ups.%s` is reported under the key that was written', (key) => {
-  expect(load(`${key}: [{ name: a, after: 1m, hosts: [nas] }]`)).toContain(`c.yaml:5:42: ups.${key}[0].hosts[0]: `)
+it('a problem in a stage is reported with its position', () => {
+  expect(load('stages: [{ name: a, after: 1m, hosts: [nas] }]')).toContain('c.yaml:5:42: ups.stages[0].hosts[0]: ')
 })

@@ -8,7 +8,7 @@ export type UpsConfiguration = Readonly<NonNullable<ReturnType<typeof resolveUps
 
 /** Returns the UPS connection settings and the power failure policy, or undefined if no UPS is configured. */
 export function resolveUps(parsed: ParsedFile) {
-  const { units, hosts, primary, phases, stages = phases ?? [], pollMs, ...plan } = parsed.ups
+  const { units, hosts, primary, stages = [], pollMs, ...plan } = parsed.ups
   if (units.length === 0) return undefined
   const logins = hosts.flatMap(({ host, ssh }) =>
     ssh ? [{ host, ...ssh, sudo: ssh.sudo ?? ssh.user !== 'root' }] : [],

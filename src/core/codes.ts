@@ -369,21 +369,3 @@ export const EVENT_CODES = {
 } as const satisfies Record<string, readonly [Severity, string]>
 
 export type EventCode = keyof typeof EVENT_CODES
-
-/** The codes of `unprotected` in the status. Older clients reject any other, so new risks appear only in `risks`. */
-export const PROTECTION_GAP_CODES = [
-  'restart-needed',
-  'no-proxmox',
-  'no-channel',
-  'no-heartbeat',
-  'no-power-device',
-  'no-reset',
-  'outlet-unproven',
-  'runs-in-unmatched',
-  'unrecoverable-host',
-  'no-alert-path',
-  'circular-dependency',
-  'plan-cannot-finish',
-  'stays-off',
-  'dry-run',
-] as const

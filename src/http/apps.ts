@@ -8,7 +8,7 @@ import { notReplicatedFailure, type PairControl } from '../ports/pair.ts'
 import type { AuthenticatedAppOptions } from './access/authenticated-app.ts'
 import { createBaseApp, lazyApp, limitBody } from './base-app.ts'
 import type { Metrics } from './metrics/metrics.ts'
-import { errorResponse, parseJsonBody, routeResponse, validateInput } from './responses.ts'
+import { errorResponse, parseJsonBody, validateInput } from './responses.ts'
 import { addAlertReadRoutes, addAlertWriteRoutes } from './routes/alerts.ts'
 import { addApplicationChoiceRoutes, addApplicationReadRoute } from './routes/applications.ts'
 import { addClusterRoutes, addPveExporterRoute, addRebootRoutes } from './routes/clusters.ts'
@@ -63,11 +63,11 @@ function addMonitoringRoutes(app: Hono, daemon: Daemon, metrics: Metrics): void 
   })
   app.get('/healthz', (context) => {
     const health = buildHealthView(daemon)
-    return routeResponse(context, 'health', health, health.live ? 200 : 503)
+    return context.json(health, health.live ? 200 : 503)
   })
   app.get('/readyz', (context) => {
     const health = buildHealthView(daemon)
-    return routeResponse(context, 'health', health, health.live && health.ready ? 200 : 503)
+    return context.json(health, health.live && health.ready ? 200 : 503)
   })
 }
 
@@ -80,23 +80,23 @@ function addStatusRoute(app: Hono, daemon: Daemon, listener: Listener): void {
     // These risks name weak spots such as readable secrets, and the port may be open to everyone.
     const inspectedRisks = listener === 'socket' ? listInspectedRiskViews(daemon, status.risks) : undefined
     const applications = countAllApplications(daemon)
-    return routeResponse(context, 'status', { ...status, headline, summary, inspectedRisks, applications })
+    return context.json({ ...status, headline, summary, inspectedRisks, applications })
   })
 }
 
 function addReadRoutes(app: Hono, daemon: Daemon): void {
-  app.get(ROUTES.problems.path, (context) => routeResponse(context, 'problems', { problems: listProblemViews(daemon) }))
+  app.get(ROUTES.problems.path, (context) => context.json({ problems: listProblemViews(daemon) }))
   app.get(ROUTES.host.path, (context) => {
     const name = context.req.param('host')
     const report = buildHostReport(daemon, name)
     return report === undefined
       ? errorResponse(context, 'no-such-host', describeUnknownHost(name))
-      : routeResponse(context, 'host', report)
+      : context.json(report)
   })
   app.get(ROUTES.events.path, async (context) => {
     const query = validateInput(eventsQuery, context.req.query())
     if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
-    return routeResponse(context, 'events', toEventsView(await daemon.events(toEventQuery(query.value))))
+    return context.json(toEventsView(await daemon.events(toEventQuery(query.value))))
   })
   app.get(ROUTES.dryRunRecord.path, async (context) => context.json({ record: await loadDryRunRecord(daemon) }))
   app.get(ROUTES.outlets.path, (context) => {
@@ -104,7 +104,7 @@ function addReadRoutes(app: Hono, daemon: Daemon): void {
     const now = daemon.now()
     return context.json({ outlets: listOutletViews(state, now), devices: listDeviceViews(state, now) })
   })
-  app.get(ROUTES.health.path, (context) => routeResponse(context, 'health', buildHealthView(daemon)))
+  app.get(ROUTES.health.path, (context) => context.json(buildHealthView(daemon)))
   let document: Promise<object> | undefined
   app.get(ROUTES.openApi.path, async (context) => {
     document ??= import('../api/openapi.ts').then(({ buildOpenApiDocument }) => buildOpenApiDocument())
@@ -204,7 +204,7 @@ function addWriteRoutes(app: Hono, daemon: Daemon): void {
     const body = await parseJsonBody(context, orderRequestSchema)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
     const result = await daemon.order(body.value)
-    return routeResponse(context, 'orders', result, result.ok ? 200 : ROUTES.orders.refusalStatus)
+    return context.json(result, result.ok ? 200 : ROUTES.orders.refusalStatus)
   })
   app.post(ROUTES.reload.path, async (context) => {
     const result = await daemon.reload()

@@ -2,7 +2,6 @@ import { finished, type Writable } from 'node:stream'
 import type { Hono } from 'hono'
 import type { z } from 'zod'
 import { streamQuery } from '../api/events.ts'
-import { withLegacyFieldAliases } from '../api/former-names.ts'
 import { ROUTES } from '../api/routes.ts'
 import type { Event } from '../core/state/types.ts'
 import type { Daemon, StoredEvent } from '../ports/daemon.ts'
@@ -52,17 +51,16 @@ async function writeEvents(tail: EventTail, query: Query, out: Writable): Promis
   out.write(': following\n\n')
   for await (const streamedEvent of tail) {
     if (!matchesQuery(streamedEvent, query)) continue
-    const event = withLegacyFieldAliases('stream', toEventView(streamedEvent))
+    const event = toEventView(streamedEvent)
     await new Promise((resolve) => out.write(formatEventFrame(event, event.id), resolve))
   }
 }
 
 function matchesQuery(event: Event, query: Query): boolean {
-  const operation = query.operation ?? query.intent
   return (
     (query.host === undefined || event.host === query.host) &&
     (query.code === undefined || event.code === query.code) &&
-    (operation === undefined || event.operation === operation)
+    (query.operation === undefined || event.operation === query.operation)
   )
 }
 

@@ -6,7 +6,6 @@ import { parse } from 'yaml'
 import { alertingWithProblems } from '../../test/faces/alert-situation.ts'
 import { call, startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { powerCyclingState } from '../../test/faces/situation.ts'
-import { LEGACY_FIELD_NAMES } from '../api/former-names.ts'
 import { HOOK_ROUTES } from '../api/hooks.ts'
 import { buildOpenApiDocument } from '../api/openapi.ts'
 import { ROUTES } from '../api/routes.ts'
@@ -90,12 +89,4 @@ test('the socket and the port serve the document, and the port asks for a login 
 
 test('docs/openapi.yaml holds the document that is served', () => {
   expect(parse(read('openapi.yaml'))).toEqual(document)
-})
-
-test('docs/http-api.md has the former names that belong to a command and not to a route', () => {
-  const rows = read('http-api.md').split('\n')
-  for (const [command, fields] of Object.entries(LEGACY_FIELD_NAMES).filter(([source]) => !(source in ROUTES))) {
-    const row = rows.find((line) => line.startsWith(`| \`${command}\``))
-    for (const name of Object.entries(fields).flat()) expect(row).toContain(`\`${name}\``)
-  }
 })

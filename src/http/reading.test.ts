@@ -4,7 +4,6 @@ import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { powerCyclingState } from '../../test/faces/situation.ts'
 import { apiErrorSchema } from '../api/errors.ts'
 import { eventListSchema } from '../api/events.ts'
-import { withLegacyFieldAliases } from '../api/former-names.ts'
 import { outletsResponse } from '../api/power.ts'
 import { healthSchema, hostReportSchema, statusResponse } from '../api/status.ts'
 
@@ -21,17 +20,17 @@ describe('the read-only API', () => {
     served.daemon.current = powerCyclingState()
     served.daemon.report('host-down', 'pve2 is dead by all its probes.', { host: 'pve2', guards: ['storm'] })
     const cases = [
-      ['/api/v1/status', statusResponse, 'status'],
-      ['/api/v1/hosts/pve2', hostReportSchema, 'host'],
-      ['/api/v1/events', eventListSchema, 'events'],
-      ['/api/v1/outlets', outletsResponse, 'outlets'],
-      ['/api/v1/health', healthSchema, 'health'],
+      ['/api/v1/status', statusResponse],
+      ['/api/v1/hosts/pve2', hostReportSchema],
+      ['/api/v1/events', eventListSchema],
+      ['/api/v1/outlets', outletsResponse],
+      ['/api/v1/health', healthSchema],
     ] as const
-    for (const [path, schema, route] of cases) {
+    for (const [path, schema] of cases) {
       const answer = await get(path)
       const body = await answer.json()
       expect(answer.status, path).toBe(200)
-      expect(withLegacyFieldAliases(route, schema.parse(body)), path).toEqual(body)
+      expect(schema.parse(body), path).toEqual(body)
       expect(answer.headers.get('cache-control')).toBe('no-store')
     }
   })

@@ -1,19 +1,7 @@
 import type { Context } from 'hono'
 import type { z } from 'zod'
 import { API_ERRORS, type ApiError, type ApiErrorCode } from '../api/errors.ts'
-import { withLegacyFieldAliases } from '../api/former-names.ts'
-import type { RouteName } from '../api/routes.ts'
 import type { Result } from '../core/result.ts'
-
-/** Returns the JSON response of a route. A field that was renamed appears under both its old and its new name. */
-export function routeResponse(
-  context: Context,
-  route: RouteName,
-  value: object,
-  status: 200 | 409 | 503 = 200,
-): Response {
-  return context.json(withLegacyFieldAliases(route, value), status)
-}
 
 export function errorResponse(context: Context, code: ApiErrorCode, sentence: string): Response {
   const body: ApiError = { error: { code, sentence } }

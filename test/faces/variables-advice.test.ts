@@ -8,7 +8,6 @@ import { findConfigurationRisks } from '../../src/config/risks/risks.ts'
 import { adviseOnGuards } from '../../src/core/guards/remedies.ts'
 import { getConflictRemedy } from '../../src/core/power/outlet-conflicts.ts'
 import { RISKS, type RiskCode } from '../../src/core/risk-catalog/catalog.ts'
-import { toUnprotectedJson } from '../../src/core/risk-catalog/released.ts'
 import { createRisk, describeRemedy, fitToMachine } from '../../src/core/risk-catalog/risk.ts'
 import { listRisks } from '../../src/core/risks/list.ts'
 import { getGuardPersistence } from '../../src/core/what-if/guard-persistence.ts'
@@ -94,11 +93,6 @@ test('with a file and HOSTS, advice says what keeps `setup` from running', () =>
   const advice = listAdvice(WATCHING, FILE)
   expect(advice['no-channel']).toMatch(/^Before you run `setup`, move HOSTS into the configuration file\. Run /)
   expect(advice['dry-run']).toBe('Set `mode: act` in the configuration file.')
-})
-
-test('the released list of gaps advises neither `setup` nor the power failure plan without a file', () => {
-  const commands = listStatusRisks(WATCHING).flatMap((risk) => toUnprotectedJson(risk).map(({ command }) => command))
-  expect(commands.join()).not.toMatch(/setup|ups plan/)
 })
 
 test('without a file, the summary of the protection says what its features need', () => {

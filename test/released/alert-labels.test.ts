@@ -10,13 +10,13 @@ import { healthySiteState } from '../faces/situation.ts'
 import { evaluateClusterFindings } from '../support/core/cluster/run-checks.ts'
 import { SITUATIONS } from './alert-situations.ts'
 
-// Routes and silences match on labels, so an alert may gain a label but never lose or change one. The files hold what the
-// code of each release produced for alert-situations.ts. They are records: add one for a new release, and never edit them.
+// Routes and silences match on labels, so an alert may gain a label but never lose or change one. The file holds what the
+// code of 0.10.0 produced for each alert and for alert-situations.ts. It is a record, so never edit it.
 
 const observation = new AlertContext(new Draft(healthySiteState(), NOON), healthySiteState(), false)
 
-function recorded(release: string, kind: 'subject' | 'situation') {
-  const lines = readFileSync(new URL(`alert-labels-${release}.txt`, import.meta.url), 'utf8').split('\n')
+function recorded(kind: 'subject' | 'situation') {
+  const lines = readFileSync(new URL('alert-labels-abb7c6a.txt', import.meta.url), 'utf8').split('\n')
   return lines
     .filter((line) => line.startsWith(kind))
     .map((line) => {
@@ -26,12 +26,12 @@ function recorded(release: string, kind: 'subject' | 'situation') {
     })
 }
 
-describe.each(['18b7c80', '3772619', '36d511f4', '80be8b0'])('the labels of release %s', (release) => {
-  it.each(recorded(release, 'subject'))('$name about $of keeps its released labels', ({ name, of, labels }) => {
+describe('the labels of 0.10.0', () => {
+  it.each(recorded('subject'))('$name about $of keeps its released labels', ({ name, of, labels }) => {
     expect(buildAlertLabels(observation, name, of)).toMatchObject(labels)
   })
 
-  it.each(recorded(release, 'situation'))('$name keeps its released labels when $of', ({ of, labels }) => {
+  it.each(recorded('situation'))('$name keeps its released labels when $of', ({ of, labels }) => {
     const [spec = {}, clues] = SITUATIONS[of] ?? []
     const fired = evaluateClusterFindings(spec, [], clues).map((each) => ({
       ...buildAlertLabels(observation, each.name, each.subject),

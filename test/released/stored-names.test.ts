@@ -2,9 +2,8 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { gunzipSync } from 'node:zlib'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { parseStateSnapshot } from '../../src/api/state-snapshot.ts'
-import { type Log, logEvent } from '../../src/app/log.ts'
 import { diffAgainstEtcdRows, nextBatch, sharedRows } from '../../src/core/pair/rows.ts'
 import { toExportedSnapshot } from '../../src/core/plan/snapshot.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
@@ -133,10 +132,4 @@ test('a state export has the released names', () => {
     { i1: STORED_OPERATION },
   ])
   expect(parseStateSnapshot(exported)).toMatchObject({ snapshot: { state: ROWS } })
-})
-
-test('the log has the released names', () => {
-  const info = vi.fn()
-  logEvent({ info } as unknown as Log, sampleEvent('Begun.', { severity: 'info', operation: 'i1' }))
-  expect(info).toHaveBeenCalledWith({ code: 'host-down', host: 'pve1', intent: 'i1' }, 'Begun.')
 })

@@ -60,7 +60,7 @@ export function isHaUnused({ armed, services }: HaStatusResponse): boolean {
 
 /**
  * Describes the HA state of a cluster. Set `problemsListed` if the caller also shows the cluster's list of problems.
- * Failed services are then omitted to avoid showing them twice. Older watchdog versions do not send a list of problems.
+ * Failed services are then omitted to avoid showing them twice.
  */
 export function describeHaStatus(
   { armed, master, services }: HaStatusResponse,

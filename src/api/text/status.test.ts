@@ -6,8 +6,7 @@ test.for([
   [{ severity: 'critical', hasRingReason: false }, 'warning'],
   [{ severity: 'warning', hasRingReason: true, silenced: true }, 'warning'],
   [{ severity: 'critical', hasRingReason: false, silenced: true }, 'critical'],
-  [{ severity: 'critical' }, 'critical'],
-  [{ severity: 'critical', status: 'handled' }, 'warning'],
+  [{ severity: 'critical', hasRingReason: false, silenced: true, status: 'handled' }, 'warning'],
 ] as const)('the problem %j has the colour of %s', ([problem, severity]) => {
-  expect(getShownSeverity({ status: 'needs-you', ...problem })).toBe(severity)
+  expect(getShownSeverity({ status: 'needs-you', silenced: false, ...problem })).toBe(severity)
 })

@@ -12,12 +12,13 @@ export function formatHealthySummary(hosts: readonly Host[], hasProbed: boolean)
 }
 
 /** Returns the severity whose colour a problem has. It is red while it has a reason to ring. */
-export function getShownSeverity(problem: Pick<Problem, 'severity'> & Partial<Problem>): Problem['severity'] {
+export function getShownSeverity(
+  problem: Pick<Problem, 'severity' | 'status' | 'silenced' | 'hasRingReason'>,
+): Problem['severity'] {
   const { severity, status, silenced, hasRingReason } = problem
   if (status === 'over') return 'info'
   if (hasRingReason && !silenced) return 'critical'
-  // An older watchdog says only whether the problem is being handled.
-  const isQuiet = status === 'handled' || (hasRingReason === false && !silenced)
+  const isQuiet = status === 'handled' || !silenced
   return isQuiet && severity === 'critical' ? 'warning' : severity
 }
 

@@ -4,8 +4,7 @@ import type { ConfigurationDraft } from './draft.ts'
 export const listUpsHosts = (draft: ConfigurationDraft) =>
   draft.entries(['ups', 'hosts']).map(({ host }) => String(host))
 
-export const hasCustomStages = (draft: ConfigurationDraft) =>
-  (draft.get(['ups', 'stages']) ?? draft.get(['ups', 'phases'])) !== undefined
+export const hasCustomStages = (draft: ConfigurationDraft) => draft.get(['ups', 'stages']) !== undefined
 
 export const listPrimaryHosts = (draft: ConfigurationDraft) =>
   (draft.get(['ups', 'primary']) ?? []) as readonly string[]

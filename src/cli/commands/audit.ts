@@ -61,6 +61,6 @@ async function auditFromConfiguration(cli: Cli): Promise<AuditResult> {
   const loaded = loadCliConfiguration(cli)
   if (!loaded.ok) return loaded
   const { auditOffline } = await import('../../app/proxmox/audit-offline.ts')
-  const { toAuditJson } = await import('../../core/risk-catalog/released.ts')
+  const { toAuditJson } = await import('../../core/risk-catalog/outputs.ts')
   return { ok: true, findings: (await auditOffline(loaded.configuration)).map(toAuditJson) }
 }

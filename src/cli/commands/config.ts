@@ -61,7 +61,7 @@ async function checkConfig(cli: Cli, file: string | undefined, options: CheckOpt
   const state = await loadStoredState(configuration.stateDirectory)
   const { warnings: doubts, comparisonErrors } = await compareOutlets(configuration, state, options.devices === true)
   const machine = { ...inspectMachine(), unmatchedRunsIn: state.dependencies.site?.unmatchedRunsIn }
-  const { toConfigurationWarning } = await import('../../core/risk-catalog/released.ts')
+  const { toConfigurationWarning } = await import('../../core/risk-catalog/outputs.ts')
   const allRisks = [...doubts, ...findConfigurationRisks(configuration, machine).map(toConfigurationWarning)]
   const { hosts, powerDevices, references, alerting, mode } = configuration
   const counts = [

@@ -1,5 +1,5 @@
 import { Argument, Command } from 'commander'
-import { createIntegerParser } from '../arguments.ts'
+import { createIntegerParser, explainRemovedChoice } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { ExitStatus } from '../exit-codes.ts'
 
@@ -152,12 +152,12 @@ function batteryCommand(cli: Cli): Command {
     )
 }
 
-const UPS_FAULTS = ['no-reply', 'stale', 'driver-gone', 'fsd', 'heard', 'silent'] as const
+const UPS_FAULTS = ['no-reply', 'stale', 'driver-gone', 'fsd', 'heard'] as const
 
 function upsCommand(cli: Cli): Command {
   return new Command('ups')
     .description('make upsd stop responding, serve stale data, lose its driver, force a shutdown, or recover')
-    .addArgument(new Argument('<how>', '`silent` is the former name of `no-reply`').choices(UPS_FAULTS))
+    .addArgument(explainRemovedChoice(new Argument('<how>').choices(UPS_FAULTS), 'silent', 'no-reply'))
     .action(async (action: (typeof UPS_FAULTS)[number]) =>
       cli.setExitStatus(await sendToLab(cli, { kind: `ups-${action === 'no-reply' ? 'silent' : action}`, ups: 'ups' })),
     )

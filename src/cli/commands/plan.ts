@@ -33,11 +33,7 @@ async function showPlan(cli: Cli, file: string, { json }: { readonly json?: bool
   }
   const result = previewNextDecision(parsed.snapshot)
   if (json === true) {
-    const { withLegacyFieldAliases } = await import('../../api/former-names.ts')
-    // Add the deprecated field names to each event, as the event stream does. The events are printed under both
-    // `events` and its deprecated name `tells`.
-    const tells = result.tells.map((event) => withLegacyFieldAliases('stream', event))
-    cli.terminal.out(JSON.stringify(withLegacyFieldAliases('plan --json', { ...result, tells }), null, 2))
+    cli.terminal.out(JSON.stringify(result, null, 2))
     return 'ok'
   }
   const { renderPlan } = await import('../render/plan.ts')

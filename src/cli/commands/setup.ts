@@ -1,5 +1,5 @@
 import { Argument, Command } from 'commander'
-import { collectRepeatedOption, createIntegerParser } from '../arguments.ts'
+import { collectRepeatedOption, createIntegerParser, explainRemovedChoice } from '../arguments.ts'
 import type { Cli } from '../cli.ts'
 import { SETUP_STEPS, type SetupOptions, type StepArgument } from '../setup/options.ts'
 import { addDeviceOptions } from './discover.ts'
@@ -18,15 +18,13 @@ Examples:
 
 export function setupCommand(cli: Cli): Command {
   const port = createIntegerParser(1, 65_535)
+  const stepArgument = new Argument('[step]', 'the step to repeat; `act` turns off dry-run mode').choices([
+    ...SETUP_STEPS,
+    'act',
+  ])
   const setup = new Command('setup')
     .description('set up the watchdog interactively, or repeat one setup step')
-    .addArgument(
-      new Argument('[step]', 'the step to repeat; `act` turns off dry-run mode, and `updates` means `ssh`').choices([
-        ...SETUP_STEPS,
-        'act',
-        'updates',
-      ]),
-    )
+    .addArgument(explainRemovedChoice(stepArgument, 'updates', 'ssh'))
     .option('--skip <steps>', 'the steps to skip, separated by commas')
     .option('-y, --yes', 'write the changes without asking, and accept outlets that are named after their hosts')
     .option('--no-start', 'do not start or reload the watchdog')

@@ -1,4 +1,3 @@
-import { withLegacyFieldAliases } from '../../api/former-names.ts'
 import { formatDurationText } from '../../api/text/format.ts'
 import type { AlertDestination, FindingWithPosition } from '../../clients/alertmanager/check.ts'
 import { wrap } from '../../core/layout.ts'
@@ -69,9 +68,9 @@ function describeFindingCounts(findings: readonly FindingWithPosition[]): string
 function describeRoutes(destinations: readonly AlertDestination[]): string {
   if (destinations.length === 0) return 'nobody'
   return destinations
-    .map(({ receiver, tellsSomebody, everyMs }) => {
+    .map(({ receiver, notifies, everyMs }) => {
       if (receiver === '') return 'nobody'
-      const note = tellsSomebody ? `repeated every ${formatDurationText(everyMs)}` : 'sends no notifications'
+      const note = notifies ? `repeated every ${formatDurationText(everyMs)}` : 'sends no notifications'
       return `${sanitizeLine(receiver)} (${note})`
     })
     .join(' and to ')
@@ -79,7 +78,7 @@ function describeRoutes(destinations: readonly AlertDestination[]): string {
 
 /** Returns the result of the check for `--json`. */
 export function alertmanagerReportToJson({ file, findings, deadMan, critical, receiver }: AlertmanagerReport): object {
-  return withLegacyFieldAliases('alertmanager check --json', {
+  return {
     file,
     ok: findings.every(({ severity }) => severity !== 'error'),
     findings: findings.map(({ code, severity, line, column, path, sentence, impact, remedy }) => ({
@@ -94,7 +93,7 @@ export function alertmanagerReportToJson({ file, findings, deadMan, critical, re
     })),
     routes: { deadMan, critical },
     receiver,
-  })
+  }
 }
 
 /** Formats a path like `route.routes[0].receiver`. */

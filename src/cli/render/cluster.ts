@@ -30,7 +30,7 @@ export function renderCluster(cluster: Cluster, canvas: Canvas): string {
     .join('\n\n')
 }
 
-function problemLines({ troubles: problems = [] }: Cluster, { paint, columns }: Canvas): string[] {
+function problemLines({ troubles: problems }: Cluster, { paint, columns }: Canvas): string[] {
   return problems.map(({ severity, sentence }) =>
     paint(severity === 'critical' ? 'red' : 'yellow', wrap(sanitizeLine(sentence), columns, '  ')),
   )
@@ -46,14 +46,12 @@ function clusterHeading(cluster: Cluster, { paint, columns }: Canvas): string {
   )
 }
 
-function summaryLines({ quorum, ha, ceph, guests, troubles: problems }: Cluster, { paint, columns }: Canvas): string[] {
+function summaryLines({ quorum, ha, ceph, guests }: Cluster, { paint, columns }: Canvas): string[] {
   const hasQdeviceFailure = quorum !== undefined && quorum.qdevice !== 'none' && quorum.qdevice !== 'connected'
   const lines: (readonly [string, string])[] = [
     ...(hasQdeviceFailure ? [['QDevice', describeQdeviceFailure(quorum, paint)] as const] : []),
     ...(guests.total + guests.templates === 0 ? [] : [['Guests', formatGuestCounts(guests, paint)] as const]),
-    ...(ha === undefined || isHaUnused(ha)
-      ? []
-      : [['HA', describeHaStatus(ha, problems !== undefined, paint)] as const]),
+    ...(ha === undefined || isHaUnused(ha) ? [] : [['HA', describeHaStatus(ha, true, paint)] as const]),
     ...(ceph === undefined ? [] : [['Ceph', describeCeph(ceph, paint)] as const]),
   ]
   const width = Math.max(0, ...lines.map(([title]) => title.length))

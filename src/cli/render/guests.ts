@@ -58,18 +58,9 @@ const LOOKS: Readonly<Record<string, Look>> = {
 
 /** A lock is left to the remarks, and QEMU's run state says more than `frozen`. */
 function findLook(guest: Guest): Look {
-  const { state = inferState(guest), frozen, lock } = guest
+  const { state, frozen, lock } = guest
   const shown = state === lock && frozen === undefined ? 'running' : state
   return { text: shown === 'frozen' ? frozen : shown, ...(LOOKS[shown] ?? { rank: 0, style: 'yellow' }) }
-}
-
-/** A watchdog before 0.10.0 does not send `state`, and an even older one does not send `down`. */
-function inferState({ template, running, frozen, task, down, shouldRun }: Guest): string {
-  if (template) return 'template'
-  if (running === null) return 'unknown'
-  if (frozen !== undefined) return task === undefined ? 'frozen' : frozen
-  if (running) return 'running'
-  return (down ?? shouldRun) ? 'down' : 'stopped'
 }
 
 function guestStateCell(guest: Guest): Cell {

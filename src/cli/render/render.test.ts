@@ -132,13 +132,18 @@ const CALM_ALERTS = busyAlertingStatus({
   drill: { startedMs: ago(6 * HOUR).wallMs, ok: true, legs: [] },
 })
 
+async function fetchStatus(daemon: FakeDaemon) {
+  const status = buildStatusView(daemon, daemon.history)
+  const { headline, summary } = await assessSite(daemon, status, [])
+  return statusSchema.parse({ ...status, headline, summary })
+}
+
 async function statusOn(state: State, alerts?: Partial<AlertingStatus>) {
   const daemon = daemonWith(state)
   daemon.alerting = new FakeAlerting()
   daemon.alerting.known = alerts ?? CALM_ALERTS
-  const status = buildStatusView(daemon, daemon.history)
-  const { headline } = await assessSite(daemon, status, [])
-  return (canvas: Canvas) => renderStatus(statusSchema.parse({ ...status, headline }), canvas)
+  const status = await fetchStatus(daemon)
+  return (canvas: Canvas) => renderStatus(status, canvas)
 }
 const bare = { paint, columns: 0 }
 const statusText = async (state: State, alerts?: Partial<AlertingStatus>) => (await statusOn(state, alerts))(bare)
@@ -162,8 +167,8 @@ describe('rendering of status and explain', () => {
     await expect(atEveryWidth((canvas) => renderExplanation(report!, canvas))).toMatchFileSnapshot(golden(name))
   })
 
-  it('status shows the three gravest risks, one row for each cause, and counts the rest', () => {
-    const status = buildStatusView(daemonWith(healthySiteState()), [])
+  it('status shows the three gravest risks, one row for each cause, and counts the rest', async () => {
+    const status = { ...(await fetchStatus(daemonWith(healthySiteState()))), events: [] }
     status.risks = toRiskViews([
       createRisk('no-vm-reset', 'Minor.'),
       createRisk('no-channel', 'Accepted.', { isAccepted: true }),
@@ -180,12 +185,6 @@ describe('rendering of status and explain', () => {
       '  `status --all` lists 1 more. To accept a risk, run `proxmox-watchdog alerts ignore NAME`.',
     ])
     expect(renderStatus(status, { paint, columns: 0 }, true)).toMatch(/Minor\..*Accepted risks\n {2}Accepted\./s)
-  })
-
-  it('status lists the risks of a watchdog that has not been restarted since an upgrade', () => {
-    const status = buildStatusView(daemonWith(healthySiteState()), [])
-    status.unprotected = [{ code: 'unrecoverable-host', sentence: 'It would stay down.', command: 'what-if pve1' }]
-    expect(renderStatus(status, { paint, columns: 0 })).toMatch(/It would stay down\..*\n +what-if pve1/)
   })
 
   it('an outlet counts as verified once it has recovered its host', () => {
@@ -214,15 +213,6 @@ describe('rendering of status and explain', () => {
     expect(text.match(/Ceph says: All is well\.\\u001b\[2J/g)).toHaveLength(3)
   })
 
-  it('status names a host that is down even if an older watchdog lists no troubles', () => {
-    const old = { ...buildStatusView(daemonWith(powerCyclingState()), []), troubles: undefined, problems: undefined }
-    expect(renderStatus(old, bare)).toMatch(/^pve2 is down\.\n/)
-  })
-
-  it('status sums up the hosts of an older watchdog, which sends no headline', () => {
-    expect(renderStatus(buildStatusView(daemonWith(healthySiteState()), []), bare)).toMatch(/^All 5 hosts are up\.\n/)
-  })
-
   it('the outlets screen matches its golden file', async () => {
     const state = trouble()
     const text = (canvas: Canvas) =>
@@ -238,7 +228,7 @@ describe('rendering of status and explain', () => {
     expect(await statusText(healthySiteState(), {})).toContain('Alerts: none; no notification channel is configured.')
     const daemon = daemonWith(healthySiteState())
     daemon.alerting = undefined
-    const text = renderStatus(statusSchema.parse(buildStatusView(daemon, [])), bare)
+    const text = renderStatus(await fetchStatus(daemon), bare)
     expect(text).not.toContain('Alerts')
   })
 

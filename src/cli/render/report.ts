@@ -5,7 +5,7 @@ import { sanitizeLine } from '../text/paint.ts'
 type Report = z.infer<typeof ROUTES.report.response>
 
 /** Renders the whole weekly report. Each risk is followed by the name under which it can be accepted. */
-export function renderReport({ title, attention, summary, unknown, ignored, risks = [] }: Report): string {
+export function renderReport({ title, attention, summary, unknown, ignored, risks }: Report): string {
   const idsBySentence = new Map(risks.map(({ id, sentence }) => [sentence, id]))
   const toItem = (sentence: string) => `- ${sentence}`
   const toConcern = (sentence: string) => {

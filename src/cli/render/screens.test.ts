@@ -159,7 +159,7 @@ function plan(canvas: Canvas): string {
   return parsed.ok ? renderPlan(previewNextDecision(parsed.snapshot), canvas) : parsed.messages.join('\n')
 }
 
-const way = (receiver: string) => ({ receiver, tellsSomebody: true, everyMs: 4 * HOUR })
+const way = (receiver: string) => ({ receiver, notifies: true, everyMs: 4 * HOUR })
 const trap = {
   ...{ code: 'dead-man-slow', severity: 'warning', path: ['route'], line: 12, column: 5 },
   sentence: 'The dead man is repeated only every 4 hours.',

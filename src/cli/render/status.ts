@@ -1,7 +1,7 @@
 import type { AlertingSummary } from '../../api/alerts.ts'
 import type { Problem } from '../../api/problems.ts'
 import type { RiskResponse } from '../../api/risks.ts'
-import type { Host, Status } from '../../api/status.ts'
+import type { Host, Status, StatusResponse } from '../../api/status.ts'
 import { appendDeadline, formatDurationText } from '../../api/text/format.ts'
 import { describeInstances } from '../../api/text/pair.ts'
 import { describePowerRequests, formatOutletName, formatOutletNotes, formatWatts } from '../../api/text/power.ts'
@@ -9,7 +9,6 @@ import { describePresence } from '../../api/text/presence.ts'
 import { formatRisk, listOpenRisks, MAX_SHOWN_RISKS } from '../../api/text/risks.ts'
 import {
   formatDryRunNotice,
-  formatHealthySummary,
   formatIsolationNotice,
   getShownSeverity,
   hostSortRank,
@@ -41,7 +40,7 @@ const MAX_SHOWN_CONSEQUENCES = 5
 /**
  * Renders the output of the `status` command. The headline and the problems come first, and details about healthy components are omitted.
  */
-export function renderStatus(status: Status, canvas: Canvas, showsAllRisks = false): string {
+export function renderStatus(status: StatusResponse, canvas: Canvas, showsAllRisks = false): string {
   const { paint } = canvas
   const sections = [
     [
@@ -69,10 +68,9 @@ export function renderStatus(status: Status, canvas: Canvas, showsAllRisks = fal
     .join('\n\n')
 }
 
-type Headline = NonNullable<Status['headline']>
-type DisplayedProblem = Pick<Problem, 'title' | 'severity'> & Partial<Problem>
+type Headline = StatusResponse['headline']
 
-const HEADLINE_STYLES: Readonly<Record<string, Style>> = {
+const HEADLINE_STYLES: Readonly<Partial<Record<Headline['tone'], Style>>> = {
   ok: 'green',
   unknown: 'yellow',
   warning: 'yellow',
@@ -80,18 +78,17 @@ const HEADLINE_STYLES: Readonly<Record<string, Style>> = {
 }
 
 /** Renders the headline, and below it the problems and the planned work. The headline stands in for its problem's title. */
-function siteProblemLines(status: Status, canvas: Canvas): string[] {
+function siteProblemLines(status: StatusResponse, canvas: Canvas): string[] {
   const { paint, columns } = canvas
-  const problems: readonly DisplayedProblem[] = status.problems ?? buildProblemsFromLegacyStatus(status)
+  const { headline, problems } = status
   const visibleProblems = problems.filter(
     ({ severity, planned, hasRingReason }) => severity !== 'info' || planned || hasRingReason,
   )
-  const headline = status.headline ?? buildLegacyHeadline(status, visibleProblems)
-  const topProblem = problems.find(({ id }) => id !== undefined && id === headline?.problem)
+  const topProblem = problems.find(({ id }) => id === headline.problem)
   const otherProblems = visibleProblems.filter((problem) => problem !== topProblem)
-  const isolation = formatIsolationNotice(status).filter((sentence) => sentence !== headline?.sentence)
+  const isolation = formatIsolationNotice(status).filter((sentence) => sentence !== headline.sentence)
   return [
-    ...(headline === undefined ? [] : [headlineText(headline, canvas)]),
+    headlineText(headline, canvas),
     ...(topProblem === undefined ? [] : topProblemLines(topProblem, canvas)),
     ...isolation.map((sentence) => paint('red', wrap(sentence, columns, '  '))),
     ...limitLines(
@@ -106,13 +103,13 @@ function headlineText({ tone, sentence, note }: Headline, { paint, columns }: Ca
   return paint(HEADLINE_STYLES[tone], wrap(sanitizeLine(text), columns, '  '))
 }
 
-function topProblemLines(problem: DisplayedProblem, canvas: Canvas): string[] {
+function topProblemLines(problem: Problem, canvas: Canvas): string[] {
   const summary = summarizeProblem(problem)
   return indentLines([...(summary.length === 0 ? [] : [summary.join(' ')]), ...listProblemDetails(problem)], canvas)
 }
 
-function problemLines(problem: DisplayedProblem, canvas: Canvas): string[] {
-  const title = `${problem.planned === true ? 'In progress: ' : ''}${stripFinalPeriod(problem.title)}.`
+function problemLines(problem: Problem, canvas: Canvas): string[] {
+  const title = `${problem.planned ? 'In progress: ' : ''}${stripFinalPeriod(problem.title)}.`
   const text = wrap(sanitizeLine([title, ...summarizeProblem(problem)].join(' ')), canvas.columns, '  ')
   return [
     canvas.paint(SEVERITY_STYLE[getShownSeverity(problem)], text),
@@ -121,29 +118,18 @@ function problemLines(problem: DisplayedProblem, canvas: Canvas): string[] {
 }
 
 /** Returns the sentences that follow a problem's title. */
-function summarizeProblem({
-  planned,
-  kind,
-  title,
-  detail,
-  doing,
-  due,
-  silenced,
-  acknowledgedBy,
-}: DisplayedProblem): string[] {
+function summarizeProblem({ planned, kind, title, detail, doing, due, silenced, acknowledgedBy }: Problem): string[] {
   return [
     // Omit the details of a host problem, because the host table already shows them. Details of planned work are always
     // shown.
-    ...(detail === undefined || (kind === 'host' && planned !== true)
-      ? []
-      : [stripTitlePrefix(detail, title)].filter(Boolean)),
+    ...(detail === undefined || (kind === 'host' && !planned) ? [] : [stripTitlePrefix(detail, title)].filter(Boolean)),
     ...(doing === undefined ? [] : [formatProgressText(doing, due?.what, due?.at.inMs)]),
-    ...(silenced === true ? ['(silenced)'] : []),
+    ...(silenced ? ['(silenced)'] : []),
     ...(acknowledgedBy === undefined ? [] : [`(acknowledged by ${acknowledgedBy})`]),
   ]
 }
 
-function listProblemDetails({ action, consequences = [] }: DisplayedProblem): string[] {
+function listProblemDetails({ action, consequences }: Problem): string[] {
   const sentences = consequences.map(({ sentence }) => sentence)
   return [
     ...(action === undefined ? [] : [`Action required: ${action}`]),
@@ -153,29 +139,6 @@ function listProblemDetails({ action, consequences = [] }: DisplayedProblem): st
 
 function indentLines(lines: readonly string[], { columns }: Canvas): string[] {
   return lines.map((line) => `  ${wrap(sanitizeLine(line), columns === 0 ? 0 : columns - 2, '    ')}`)
-}
-
-/** An older watchdog sends no headline. Its hosts are summed up only if nothing is wrong. */
-function buildLegacyHeadline(status: Status, problems: readonly DisplayedProblem[]): Headline | undefined {
-  const { hosts, round, selfIsolated } = status
-  const hasNoUnplannedProblems = selfIsolated === undefined && problems.every(({ planned }) => planned)
-  const isHealthy = hasNoUnplannedProblems && (problems.length === 0 || hosts.every(({ verdict }) => verdict === 'up'))
-  return isHealthy ? { tone: 'ok', sentence: formatHealthySummary(hosts, round.started !== undefined) } : undefined
-}
-
-/**
- * Builds the problem list from the status of an older watchdog version, which does not include one. It uses the
- * messages in `troubles`. If that field is missing too, it lists the hosts that are not up.
- */
-function buildProblemsFromLegacyStatus({ troubles, hosts }: Status): DisplayedProblem[] {
-  if (troubles !== undefined) return troubles.map(({ severity, sentence }) => ({ severity, title: sentence }))
-  return hosts
-    .filter(({ verdict }) => verdict !== 'up')
-    .map(({ name, verdict }) =>
-      verdict === 'unknown'
-        ? { severity: 'warning', title: `The state of ${name} is unknown` }
-        : { severity: 'critical', title: `${name} is ${verdict}` },
-    )
 }
 
 /** Renders the health of the watchdog itself and of alert delivery. */
@@ -214,7 +177,7 @@ function applicationLines({ applications }: Status, { paint, columns }: Canvas):
 
 /** Says in one line what is protected. Areas with the same state and command are named together. */
 function protectionLines({ protection }: Status, { columns }: Canvas): string[] {
-  if (protection === undefined) return []
+  if (protection.length === 0) return []
   const groups = Map.groupBy(protection, ({ state, command }) =>
     command === undefined ? state : `${state} (\`${command.replace(/^(sudo )?proxmox-watchdog /, '')}\`)`,
   )
@@ -358,7 +321,7 @@ function remedyLines(risk: RiskResponse, paint: Paint): string[] {
   ]
 }
 
-function acceptedRiskLines({ risks = [], inspectedRisks = [] }: Status): string[] {
+function acceptedRiskLines({ risks, inspectedRisks = [] }: Status): string[] {
   return [...risks, ...inspectedRisks].flatMap(({ accepted, sentence, id }) =>
     accepted ? sanitizeLine(`${sentence} [${id}]`) : [],
   )

@@ -5,7 +5,7 @@ import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { SEVERITY_STYLE, type Style, sanitizeLine } from '../text/paint.ts'
 
-export function renderWhatIf({ host, lines, unseen, risks = [] }: WhatIfResponse, { paint, columns }: Canvas): string {
+export function renderWhatIf({ host, lines, unseen, risks }: WhatIfResponse, { paint, columns }: Canvas): string {
   const formatItem = (style: Style | undefined, text: string) =>
     paint(style, wrap(`  ${sanitizeLine(text)}`, columns, '    '))
   return [
@@ -26,7 +26,7 @@ export function renderWhatIfList(hosts: readonly WhatIfResponse[], { paint, colu
   const [worst] = hosts
   if (worst === undefined) return 'No hosts are configured.'
   const width = hosts.reduce((widest, { host }) => Math.max(widest, host.length), 0)
-  const rows = hosts.map(({ host, severity, summary, unseen, risks = [] }) => {
+  const rows = hosts.map(({ host, severity, summary, unseen, risks }) => {
     const openCount = risks.filter(({ accepted }) => !accepted).length
     const riskNote = openCount === 0 ? '' : ` ${formatCount(openCount, 'risk')}.`
     const text = `  ${sanitizeLine(host).padEnd(width)}  ${sanitizeLine(summary)}${unseen.length > 0 ? ' Some checks could not be run.' : ''}${riskNote}`

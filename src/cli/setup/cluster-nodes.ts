@@ -343,8 +343,6 @@ export function removeFromPlan(draft: ConfigurationDraft, name: string): void {
   const isHost = (entry: unknown) => entry === name
   draft.removeListEntries(['ups', 'hosts'], (entry) => isRecord(entry) && entry.host === name)
   draft.removeListEntries(['ups', 'primary'], isHost)
-  for (const key of ['stages', 'phases']) {
-    for (const index of draft.entries(['ups', key]).keys())
-      draft.removeListEntries(['ups', key, index, 'hosts'], isHost)
-  }
+  for (const index of draft.entries(['ups', 'stages']).keys())
+    draft.removeListEntries(['ups', 'stages', index, 'hosts'], isHost)
 }

@@ -14,12 +14,8 @@ export const SETUP_STEPS = [
 ] as const
 export type SetupStep = (typeof SETUP_STEPS)[number]
 
-/** A step as it is named on the command line. `updates` is the former name of `ssh`. */
-export type StepArgument = SetupStep | 'act' | 'updates'
-
-export function resolveStepName<Name extends string>(name: Name | 'updates'): Name | 'ssh' {
-  return name === 'updates' ? 'ssh' : name
-}
+/** A step as it is named on the command line. */
+export type StepArgument = SetupStep | 'act'
 
 /** The flags of `setup`. Each answers one question. */
 export type SetupOptions = DeviceOptions & {

@@ -59,9 +59,7 @@ export async function replaceNode(session: SetupSession, name: string): Promise<
     // The MAC address, and the ways to start that depend on it or on an outlet, belonged to the old machine.
     for (const key of ['mac', 'startBy']) draft.remove(['ups', 'hosts', upsIndex, key])
   }
-  const stageLists = ['stages', 'phases'].flatMap((key) =>
-    draft.entries(['ups', key]).map((_, index) => ['ups', key, index, 'hosts']),
-  )
+  const stageLists = draft.entries(['ups', 'stages']).map((_, index) => ['ups', 'stages', index, 'hosts'])
   const nodeLists = [
     // The successor would never get a package that only install.sh has put on the old machine.
     ...(isOutOfReach(configuration, name) ? [] : [['nodes', 'hosts']]),

@@ -12,7 +12,7 @@ import { Dialogue, type Prompts, SetupAbortedError, splitList } from './dialogue
 import type { FinishOptions } from './finish.ts'
 import { isInterrupted, resumeFirstSetup } from './first-evening.ts'
 import { hasNoOptions, runMenu } from './menu/menu.ts'
-import { resolveStepName, SETUP_STEPS, type SetupOptions, type SetupStep, type StepArgument } from './options.ts'
+import { SETUP_STEPS, type SetupOptions, type SetupStep, type StepArgument } from './options.ts'
 import { type SetupEnvironment, SetupSession } from './session.ts'
 import { REMOVERS, STEP_DEFINITIONS, STEPS_ON_REQUEST } from './steps.ts'
 import { runWizard } from './wizard.ts'
@@ -23,7 +23,7 @@ const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 /** Implements `setup`. Without `prompts`, every answer must come from the options. */
 export async function runSetup(
   cli: Cli,
-  stepArgument: StepArgument | undefined,
+  onlyStep: StepArgument | undefined,
   options: SetupOptions,
   prompts: Prompts | undefined,
   surroundings: SetupEnvironment = {
@@ -32,11 +32,12 @@ export async function runSetup(
     readMacAddresses: readArpTable,
   },
 ): Promise<ExitStatus> {
-  const onlyStep = stepArgument && resolveStepName<SetupStep | 'act'>(stepArgument)
-  const skippedSteps = splitList(options.skip ?? '').map(resolveStepName)
+  const skippedSteps = splitList(options.skip ?? '')
   const unknownStep = skippedSteps.find((name) => !Object.hasOwn(STEP_DEFINITIONS, name))
   if (unknownStep !== undefined) {
-    return fail(cli, { exit: 'usage', sentence: `--skip ${unknownStep}: expected one of ${SETUP_STEPS.join(', ')}.` })
+    const advice =
+      unknownStep === 'updates' ? 'this step is now called ssh' : `expected one of ${SETUP_STEPS.join(', ')}`
+    return fail(cli, { exit: 'usage', sentence: `--skip ${unknownStep}: ${advice}.` })
   }
   const conflict = findOptionConflict(onlyStep, options, skippedSteps)
   if (conflict !== undefined) return fail(cli, { exit: 'usage', sentence: conflict })

@@ -330,7 +330,7 @@ async function chooseHosts(session: SetupSession, unit: string): Promise<SetupRe
 
 /** Assigns hosts to a UPS. Existing assignments are kept. */
 function addHosts(draft: ConfigurationDraft, unit: string, hosts: readonly string[]): void {
-  const stagesPath = ['ups', draft.get(['ups', 'phases']) === undefined ? 'stages' : 'phases']
+  const stagesPath = ['ups', 'stages']
   const firstStage = draft
     .entries(stagesPath)
     .findIndex((stage) => Array.isArray(stage.hosts) && stage.hosts.length > 0)

@@ -39,7 +39,7 @@ const CHECKS: readonly AlertmanagerCheck[] = [
 export type FindingWithPosition = AlertmanagerFinding & { readonly line?: number; readonly column?: number }
 
 /** A receiver that an alert is routed to, and how often the notification repeats while the alert keeps firing. */
-export type AlertDestination = { readonly receiver: string; readonly tellsSomebody: boolean; readonly everyMs: number }
+export type AlertDestination = { readonly receiver: string; readonly notifies: boolean; readonly everyMs: number }
 
 export type AlertmanagerReport = {
   /** The findings, sorted by their position in the file. */
@@ -84,7 +84,7 @@ function findDestinations(model: AlertmanagerModel, labels: Labels): readonly Al
   const { all, notifyingRoutes } = findMatchingRoutes(model, labels)
   return all.map((route) => ({
     receiver: route.receiver,
-    tellsSomebody: notifyingRoutes.includes(route),
+    notifies: notifyingRoutes.includes(route),
     everyMs: effectiveRepeatIntervalMs(route),
   }))
 }

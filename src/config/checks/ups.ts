@@ -26,11 +26,10 @@ export function checkUpsSection(parsed: ParsedFile): ConfigFinding[] {
 function checkUpsStages({ ups }: ParsedFile, poweredHosts: readonly string[]): ConfigFinding[] {
   const findings: ConfigFinding[] = []
   const seen = new Map<string, string>()
-  const key = ups.phases === undefined ? 'stages' : 'phases'
   let lastMs = 0
-  for (const [index, { name, hosts, afterMs }] of (ups[key] ?? []).entries()) {
+  for (const [index, { name, hosts, afterMs }] of (ups.stages ?? []).entries()) {
     for (const [position, host] of hosts.entries()) {
-      const path = ['ups', key, index, 'hosts', position]
+      const path = ['ups', 'stages', index, 'hosts', position]
       findings.push(...checkKnownName(host, poweredHosts, 'UPS-powered host', path))
       const first = seen.get(host)
       if (first !== undefined)
@@ -38,7 +37,7 @@ function checkUpsStages({ ups }: ParsedFile, poweredHosts: readonly string[]): C
       else seen.set(host, name)
     }
     if (afterMs === undefined) continue
-    const path = ['ups', key, index, 'after']
+    const path = ['ups', 'stages', index, 'after']
     if (afterMs < lastMs)
       findings.push({ path, message: `shutdown stage ${name} would start before the previous stage` })
     lastMs = afterMs

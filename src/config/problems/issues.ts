@@ -124,7 +124,15 @@ function describeAlternative(message: string): string {
   return message === INLINE_SECRET_MESSAGE ? '{ env: NAME } or { file: PATH }' : message.replace(/^expected /, '')
 }
 
+/** Maps the path of each removed key to the key that replaces it. */
+const REPLACEMENTS_BY_REMOVED_KEY = new Map([['ups.phases', 'stages']])
+
 function unknownKeyProblem(key: string, path: Path, context: IssueContext): ConfigurationProblem {
+  const replacement = REPLACEMENTS_BY_REMOVED_KEY.get([...path, key].join('.'))
+  if (replacement !== undefined) {
+    const message = `\`${key}\` is now called \`${replacement}\`; rename it`
+    return createProblemAtPath(context.sources, [...path, key], { message }, 'key')
+  }
   const candidates = listAllowedKeys(context.schema(), context.data, path)
   const inProbes = path.at(-2) === 'probes'
   const [, word = '', value] = KEY_WITHOUT_COLON.exec(key) ?? []

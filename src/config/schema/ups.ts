@@ -130,8 +130,6 @@ export const stageSchema = section(
   path: ['after'],
 })
 
-const stageListSchema = () => z.array(stageSchema).max(16).optional()
-
 export const upsSchema = section(
   {
     units: z
@@ -149,13 +147,13 @@ export const upsSchema = section(
       .max(MAX_ENTRIES)
       .prefault([])
       .describe('Hosts that shut down last and start first. Default: the first entry of `hosts`.'),
-    stages: stageListSchema().describe(
-      'The shutdown stages, which define what is shut down and when. By default, the primary hosts shut down after 15 min and all others after 5 min.',
-    ),
-    phases: stageListSchema().meta({
-      deprecated: true,
-      description: 'The former name of `stages`. It is still accepted, but cannot be combined with `stages`.',
-    }),
+    stages: z
+      .array(stageSchema)
+      .max(16)
+      .optional()
+      .describe(
+        'The shutdown stages, which define what is shut down and when. By default, the primary hosts shut down after 15 min and all others after 5 min.',
+      ),
     timing: z
       .enum(['clock', 'battery'])
       .optional()
@@ -217,10 +215,6 @@ export const upsSchema = section(
   },
   { stableMs: 'stableFor', stableWhenChargedMs: 'stableForWhenCharged' },
 )
-  .refine((settings) => settings.stages === undefined || settings.phases === undefined, {
-    error: '`phases` (the former name of `stages`) and `stages` are both set; keep only `stages`',
-    path: ['phases'],
-  })
   .prefault({})
   .describe(
     'The plan for shutting hosts down in a power failure and starting them afterwards (docs/power-management-setup.md).',

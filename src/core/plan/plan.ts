@@ -17,7 +17,7 @@ export type Plan = {
   readonly mode: 'dry-run' | 'act'
   readonly hosts: readonly HostPlan[]
   /** The events that the next decision would report. */
-  readonly tells: readonly Event[]
+  readonly events: readonly Event[]
   /** Descriptions of the side effects that the next decision would trigger. */
   readonly does: readonly string[]
   /**
@@ -43,7 +43,7 @@ export function previewNextDecision({ state, at }: StateSnapshot): Plan {
     at,
     mode: state.policy.mode,
     hosts: state.policy.hosts.map(({ name }) => planHost(state, name, at)),
-    tells: decision.events,
+    events: decision.events,
     does: decision.effects.map(describeEffect),
     againInMs,
   }

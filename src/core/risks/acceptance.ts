@@ -3,7 +3,6 @@ import type { Silence } from '../alert-catalog/types.ts'
 import { createIgnoreFilter, NEVER_MS } from '../alerts/routing/ignoring.ts'
 import { type AcceptedRisk, IGNORE_MARK, parseAcceptedRisk } from '../alerts/routing/muting.ts'
 import { failure } from '../result.ts'
-import { isNameOfRisk } from '../risk-catalog/released.ts'
 import { getRiskId, groupRisks, type Risk } from '../risk-catalog/risk.ts'
 
 // Accepted risks are kept with the silences and not in the state, so no guard can see them.
@@ -24,9 +23,9 @@ export function markAccepted(risks: readonly Risk[], silences: readonly Silence[
   })
 }
 
-/** Builds the ignore rule that accepts one of `risks` for its current subjects. `id` may also be a released name. */
+/** Builds the ignore rule that accepts one of `risks` for its current subjects. */
 export function buildAcceptance(id: string, risks: readonly Risk[], silences: readonly Silence[]) {
-  const named = risks.filter((risk) => isNameOfRisk(id, getRiskId(risk)))
+  const named = risks.filter((risk) => getRiskId(risk) === id)
   if (named.length === 0)
     return failure(
       'unknown-risk',

@@ -1,15 +1,11 @@
 import { expect, test } from 'vitest'
 import { healthySiteState } from '../../../test/faces/situation.ts'
-import { toUnprotectedJson } from '../risk-catalog/released.ts'
 import { outletKey } from '../state/features/power.ts'
-import type { State } from '../state/types.ts'
 import type { Obstacle } from '../what-if/obstacles.ts'
 import { groupUnprotectedHosts } from '../what-if/unprotected-hosts.ts'
-import { listRisks, type RiskFacts } from './list.ts'
+import { listRisks } from './list.ts'
 
 const COMPLETE = { hasProxmox: true, channels: ['slack', 'mail'], heartbeats: ['outside'], needsRestart: [] }
-
-const listUnprotected = (state: State, facts: RiskFacts) => listRisks(state, facts).flatMap(toUnprotectedJson)
 
 /** Returns a site in `act` mode whose outlets are all proven, except for those of the named hosts. */
 function site(...unproven: string[]) {
@@ -29,26 +25,26 @@ test('a new installation lists every missing part with its command, and acting c
   const state = site()
   const hosts = state.policy.hosts.map((host) => ({ ...host, levels: [] }))
   const bare = { hasProxmox: false, channels: [], heartbeats: [], needsRestart: ['http.listen'] }
-  const gaps = listUnprotected({ ...state, policy: { ...state.policy, mode: 'dry-run', hosts } }, bare)
+  const gaps = listRisks({ ...state, policy: { ...state.policy, mode: 'dry-run', hosts } }, bare)
   expect(gaps.map(({ code, command }) => `${code}: ${command}`)).toEqual([
-    'no-channel: sudo proxmox-watchdog setup notifications',
-    'restart-needed: sudo systemctl restart proxmox-watchdog',
-    'no-proxmox: sudo proxmox-watchdog setup proxmox',
-    'no-power-device: sudo proxmox-watchdog setup power',
-    'no-heartbeat: sudo proxmox-watchdog setup notifications',
-    'dry-run: sudo proxmox-watchdog setup act',
+    'no-channel: setup notifications',
+    'restart-needed: systemctl restart proxmox-watchdog',
+    'no-proxmox: setup proxmox',
+    'no-power-device: setup power',
+    'nobody-outside: setup notifications',
+    'dry-run: setup act',
   ])
 })
 
 test('the proof of a former outlet does not count, and the host that runs the watchdog needs none', () => {
   const state = site('pve1', 'pve2', 'pve3')
   const hosts = state.policy.hosts.map((host) => ({ ...host, runsHere: host.name === 'pve1' }))
-  expect(listUnprotected({ ...state, policy: { ...state.policy, hosts } }, COMPLETE)).toEqual([
+  expect(listRisks({ ...state, policy: { ...state.policy, hosts } }, COMPLETE)).toMatchObject([
     {
       code: 'outlet-unproven',
-      sentence:
-        'The outlets of pve2 and pve3 have not been verified. The test cuts the power, so move or stop what runs on the host first.',
-      command: 'sudo proxmox-watchdog outlets verify pve2',
+      sentence: 'The outlets of pve2 and pve3 have not been verified.',
+      remedy: 'The test cuts the power, so move or stop what runs on the host first.',
+      command: 'outlets verify pve2',
     },
   ])
 })
@@ -57,9 +53,9 @@ test('the gentlest outlet test is recommended, and after a load test only a limi
   const state = site('pve2')
   const gapsOf = (mode: 'act' | 'dry-run', changes: object = {}) => {
     const policy = { ...state.policy, mode, updates: { hosts: ['pve2'] } }
-    return listUnprotected({ ...state, policy, ...changes } as never, COMPLETE)
+    return listRisks({ ...state, policy, ...changes } as never, COMPLETE)
       .filter(({ code }) => code === 'outlet-unproven')
-      .map(({ command, isLimit }) => [command.replace(/.* verify /, ''), isLimit])
+      .map(({ command, isLimit }) => [command?.replace(/.* verify /, ''), isLimit])
   }
   const { mappingHash } = state.policy.hosts[1]!
   const tested = (loadTestedMapping: string) => ({ hosts: { ...state.hosts, pve2: { loadTestedMapping } } })
@@ -79,7 +75,7 @@ test('the watchdog’s own node is a limit of the installation, and an unreachab
     ['pve1', assess('runs-here')],
     ['pve2', assess('power-device-unreachable')],
   ])
-  const gaps = listUnprotected(site(), { ...COMPLETE, found })
+  const gaps = listRisks(site(), { ...COMPLETE, found })
   expect(gaps.map(({ isLimit }) => isLimit)).toEqual([true, undefined])
 })
 

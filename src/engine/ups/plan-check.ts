@@ -1,6 +1,6 @@
 import { formatDurationText, formatGuestName, formatList } from '../../core/format.ts'
 import { findUpsUnitPolicy, getStatusReading, hasFreshStatus } from '../../core/queries/supply.ts'
-import { toPlanJson } from '../../core/risk-catalog/released.ts'
+import { toPlanJson } from '../../core/risk-catalog/outputs.ts'
 import { getRiskId, type Risk } from '../../core/risk-catalog/risk.ts'
 import { canWakeDirectly, isWakeableByProxmox, listDestinations, type RestartMethod } from '../../core/start/start.ts'
 import type { PowerPlanCluster } from '../../core/state/features/ups-observation.ts'

@@ -5,7 +5,7 @@ import {
   hasFreshStatus,
   reportsOutputOff,
 } from '../../core/queries/supply.ts'
-import { isPlanObstacle } from '../../core/risk-catalog/released.ts'
+import { isPlanObstacle } from '../../core/risk-catalog/outputs.ts'
 import type { OutageHostStep, PowerOutage } from '../../core/state/features/ups.ts'
 import type { State } from '../../core/state/types.ts'
 import type { UpsPolicy } from '../../core/state/ups-policy.ts'

@@ -141,7 +141,7 @@ describe('metrics', () => {
     expect(text).toContain(
       'proxmox_watchdog_outlet_owed_on{device="strip",outlet="1",label="pve2",host="pve2",cluster="home"} 1',
     )
-    expect(text).toContain('proxmox_watchdog_plans{kind="cycle",barrier="holding"} 1')
+    expect(text).toContain('proxmox_watchdog_power_operations{kind="cycle",barrier="holding"} 1')
     expect(text).toContain(
       'proxmox_watchdog_probe_duration_seconds{host="pve1",cluster="home",channel="icmp",kind="icmp"} 0.0004',
     )

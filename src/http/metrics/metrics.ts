@@ -84,13 +84,10 @@ class MetricFamilies {
    */
   toString(): string {
     const text = new MetricText()
-    for (const [name, { type, help, formerName }] of Object.entries<Metric>(METRICS)) {
+    for (const [name, { type, help }] of Object.entries<Metric>(METRICS)) {
       text.startFamily(name, type, help)
       const samples = this.#samples.get(name)
       if (samples !== undefined) text.append(samples)
-      if (formerName === undefined) continue
-      text.startFamily(formerName, type, `Former name of ${name}.`)
-      text.appendLines(samples?.toString().replaceAll(name, formerName) ?? '')
     }
     return text.toString()
   }

@@ -2,10 +2,9 @@ import { METRICS, type Metric } from './table.ts'
 
 /** Returns the full text of docs/metrics.md. */
 export function renderMetricsReference(): string {
-  const rows = Object.entries<Metric>(METRICS).map(([name, { type, help, labels, formerName }]) => {
-    const formerNameNote = formerName === undefined ? '' : ` Also served under its former name, \`${formerName}\`.`
+  const rows = Object.entries<Metric>(METRICS).map(([name, { type, help, labels }]) => {
     const labelList = labels.map((label) => `\`${label}\``).join(', ')
-    return `| \`${name}\` | ${type} | ${labelList} | ${help}${formerNameNote} |`
+    return `| \`${name}\` | ${type} | ${labelList} | ${help} |`
   })
   return `# Metrics
 

@@ -7,11 +7,6 @@ export type Metric = {
   /** The one-sentence description that Prometheus shows. */
   readonly help: string
   readonly labels: readonly string[]
-  /**
-   * The name of the metric in an earlier release. Every series is exported under both names, so avoid setting this
-   * field for metrics that have one series per host.
-   */
-  readonly formerName?: string
 }
 
 const NODE_LABELS = ['cluster', 'node'] as const
@@ -320,19 +315,16 @@ const FIXED_METRICS = {
     labels: POWER_DEVICE_LABELS,
   },
   proxmox_watchdog_power_operations: {
-    formerName: 'proxmox_watchdog_plans',
     type: 'gauge',
     help: 'Number of power operations in progress, by kind and phase (the barrier label).',
     labels: ['kind', 'barrier'],
   },
   proxmox_watchdog_power_operation_outlets: {
-    formerName: 'proxmox_watchdog_plan_outlets',
     type: 'gauge',
     help: 'Number of outlets that are being switched on or off, by the current step of the operation.',
     labels: ['step'],
   },
   proxmox_watchdog_power_operation_on_overdue_seconds: {
-    formerName: 'proxmox_watchdog_plan_on_overdue_seconds',
     type: 'gauge',
     help: 'How long the most overdue outlet has been waiting to be turned back on, or 0 if none is overdue.',
     labels: NO_LABELS,

@@ -84,7 +84,7 @@ function listSetupWarnings(host: Host): string[] {
 }
 
 /** Returns the hosts that may be down on purpose, because of planned work or the power failure plan. */
-function findPlannedOffHosts(state: State, { problems = [] }: Status): ReadonlySet<string | undefined> {
+function findPlannedOffHosts(state: State, { problems }: Status): ReadonlySet<string | undefined> {
   const planned = problems.filter(({ planned, kind }) => planned && kind !== 'pause').map(({ host }) => host)
   const failedHosts = new Set(
     problems.filter(({ planned, kind }) => !planned && kind === 'host').map(({ host }) => host),

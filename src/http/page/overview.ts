@@ -92,9 +92,9 @@ async function buildSiteOverview(daemon: Daemon, clusters: readonly WatchedClust
   return {
     headline,
     problems,
-    pastReboots: listPastReboots(status.problems ?? [], alerts),
+    pastReboots: listPastReboots(status.problems, alerts),
     risks: buildRiskRows(status),
-    protection: status.protection ?? [],
+    protection: status.protection,
     mode: buildModeSection(status),
     watchdog: {
       version,

@@ -13,7 +13,7 @@ const OFF_RISKS: readonly string[] = [
 ]
 
 export function buildRiskRows(status: Status): RiskRow[] {
-  const commands = status.protection?.flatMap(({ command, omission }) => [command, omission?.command]) ?? []
+  const commands = status.protection.flatMap(({ command, omission }) => [command, omission?.command])
   return listOpenRisks(status).map((risk) => {
     const actions = listRemedyActions(status, risk.id)
     const command = actions.length > 0 ? undefined : risk.command
@@ -31,7 +31,7 @@ function listRemedyActions({ devices }: Status, id: string): Action[] {
 }
 
 /** Says what the watchdog would repair now, for the badge that shows the mode. */
-export function describeAutomaticRecovery({ protection = [] }: Status): string {
+export function describeAutomaticRecovery({ protection }: Status): string {
   const active = protection.filter(({ state }) => state === 'on' || state === 'partial')
   return active.map(({ sentence }) => sentence).join(' ') || 'The overview says what is protected, under Recovery.'
 }

@@ -80,7 +80,7 @@ export function buildClusterRow(model: ClusterModel, hosts: readonly HostRow[], 
     id: name,
     trusted,
     isStandalone: nodes.length === 0 ? wasSingleNode : isStandalone(model),
-    tone: cluster.troubles?.[0]?.severity ?? 'ok',
+    tone: cluster.troubles[0]?.severity ?? 'ok',
     // Do not show a loss of quorum as an error while nodes are intentionally off, because the power failure plan gives
     // up quorum on purpose.
     quorum:

@@ -16,7 +16,6 @@ import {
   silenceResponse,
 } from '../../api/alerts.ts'
 import { apiErrorSchema } from '../../api/errors.ts'
-import { withLegacyFieldAliases } from '../../api/former-names.ts'
 import { ROUTES } from '../../api/routes.ts'
 import { healthSchema } from '../../api/status.ts'
 
@@ -36,11 +35,10 @@ const get = (path: string) => fetch(`${served.url}${path}`)
 const post = (path: string, body: object | string) =>
   call(served.socketPath, 'POST', path, typeof body === 'string' ? body : JSON.stringify(body))
 
-/** Asserts that a body matches its schema, and has no extra fields other than former names. */
+/** Asserts that a body matches its schema, and has no extra fields. */
 function exactly<Schema extends z.ZodType>(schema: Schema, body: unknown): z.output<Schema> {
   const parsed = schema.parse(body)
-  const [route = ''] = Object.entries(ROUTES).find(([, { response }]) => Object.is(response, schema)) ?? []
-  expect(withLegacyFieldAliases(route, parsed)).toEqual(body)
+  expect(parsed).toEqual(body)
   return parsed
 }
 

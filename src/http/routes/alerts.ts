@@ -14,7 +14,7 @@ import { riskIdSchema } from '../../api/risks.ts'
 import { ROUTES } from '../../api/routes.ts'
 import { type Alerting, type AlertingResponse, configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { errorResponse, parseJsonBody, routeResponse, validateInput } from '../responses.ts'
+import { errorResponse, parseJsonBody, validateInput } from '../responses.ts'
 import {
   toAlertingReport,
   toAlertReport,
@@ -35,15 +35,13 @@ export function addAlertReadRoutes(app: Hono, daemon: Daemon): void {
     if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
     const { status, before, limit } = query.value
     const found = alerting.list({ status, limit, beforeId: before })
-    return routeResponse(context, 'alerts', {
+    return context.json({
       alerts: found.map((incident) => toAlertResponse(incident, daemon.now())),
     })
   })
   get(ROUTES.alert.path, (context, alerting) => {
     const detail = findAlert(alerting, context.req.param('id') ?? '')
-    return detail === undefined
-      ? alertNotFoundResponse(context)
-      : routeResponse(context, 'alert', toAlertReport(detail, daemon.now()))
+    return detail === undefined ? alertNotFoundResponse(context) : context.json(toAlertReport(detail, daemon.now()))
   })
   get(ROUTES.alerting.path, (context, alerting) => context.json(toAlertingReport(alerting.status(), daemon.now())))
   get(ROUTES.silences.path, (context, alerting) => context.json(toSilenceList(alerting.silences(), daemon.now())))

@@ -8,7 +8,7 @@ import {
 } from '../../api/audit.ts'
 import { ROUTES } from '../../api/routes.ts'
 import { formatCount } from '../../core/format.ts'
-import { toAuditJson } from '../../core/risk-catalog/released.ts'
+import { toAuditJson } from '../../core/risk-catalog/outputs.ts'
 import { groupRisks } from '../../core/risk-catalog/risk.ts'
 import type { Instant } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
@@ -18,7 +18,7 @@ import type {
   NodeWatchdogStatus,
   NodeWatchdogs,
 } from '../../ports/node-watchdog.ts'
-import { errorResponse, parseJsonBody, routeResponse, validateInput } from '../responses.ts'
+import { errorResponse, parseJsonBody, validateInput } from '../responses.ts'
 import { mapDefined, toFutureTime, toPastTime } from '../views/timestamps.ts'
 
 /** Adds the control socket routes that run an audit and manage the watchdogs of nodes. */
@@ -38,7 +38,7 @@ export function addNodeWatchdogRoutes(app: Hono, daemon: Daemon): void {
       const status = await watchdogs.status(name)
       return status === undefined
         ? nodeNotFoundResponse(context, name)
-        : routeResponse(context, 'nodeWatchdog', toStatusResponse(status, daemon.now()))
+        : context.json(toStatusResponse(status, daemon.now()))
     }),
   )
   app.get(ROUTES.nodeWatchdogWork.path, (context) =>
@@ -46,7 +46,7 @@ export function addNodeWatchdogRoutes(app: Hono, daemon: Daemon): void {
       const progress = watchdogs.getProgress(name)
       return progress === undefined
         ? nodeNotFoundResponse(context, name)
-        : routeResponse(context, 'nodeWatchdogWork', toProgressResponse(progress, daemon.now()))
+        : context.json(toProgressResponse(progress, daemon.now()))
     }),
   )
   app.post(ROUTES.disarmNodeWatchdog.path, async (context) => {

@@ -4,11 +4,11 @@ import { ROUTES } from '../../api/routes.ts'
 import { forcedShutdownRequest, upsCommandRequest, upsCommandsQuery, upsSetRequest } from '../../api/ups.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { UpsCommandResult, UpsControl } from '../../ports/ups.ts'
-import { errorResponse, parseJsonBody, routeResponse, validateInput } from '../responses.ts'
+import { errorResponse, parseJsonBody, validateInput } from '../responses.ts'
 import { buildUpsStatus } from '../views/ups.ts'
 
 export function addUpsReadRoutes(app: Hono, daemon: Daemon): void {
-  app.get(ROUTES.ups.path, (context) => routeResponse(context, 'ups', buildUpsStatus(daemon.state(), daemon.now())))
+  app.get(ROUTES.ups.path, (context) => context.json(buildUpsStatus(daemon.state(), daemon.now())))
 }
 
 /** Adds the control socket routes that poll or control a UPS. Callers include upsmon's NOTIFYCMD hook. */

@@ -195,7 +195,7 @@ export function toGuestsView(daemon: Daemon, model: ClusterModel): GuestsRespons
   return { cluster: model.cluster, trusted: model.trusted, guests }
 }
 
-function toGuestView(guest: GuestModel, { at }: ClusterModel): Guest {
+function toGuestView(guest: GuestModel, { at }: ClusterModel): Omit<Guest, 'state' | 'down'> {
   const { row } = guest
   return {
     id: guest.id,
@@ -294,7 +294,7 @@ function sortMostSevereFirst(problems: readonly SiteProblem[]): SiteProblem[] {
   ]
 }
 
-/** The released field `down` follows these two alerts. `state` says more. */
+/** The field `down` follows these two alerts. `state` says more. */
 function findDownGuestIds(model: ClusterModel): ReadonlySet<string> {
   return new Set([...findFailingSubjects(model, 'PveGuestDown'), ...findFailingSubjects(model, 'PveGuestLeftDown')])
 }

@@ -25,10 +25,9 @@ export function toEventsView(storedEvents: readonly StoredEvent[]): EventsRespon
 }
 
 export function toEventQuery(query: z.output<typeof eventsQuery>): EventQuery {
-  const { since, after, operation = query.intent, ...rest } = query
+  const { since, after, ...rest } = query
   return {
     ...rest,
-    operation,
     sinceWallMs: since === undefined ? undefined : Date.parse(since),
     afterId: after,
   }

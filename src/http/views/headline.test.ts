@@ -72,7 +72,7 @@ test.each<[string, string, Partial<FakeDaemon>]>([
 test('a reason to ring needs the owner, although a power failure that is handled has the headline', async () => {
   const daemon = Object.assign(new FakeDaemon(), firing(fullDisk()))
   const status = buildStatusView(daemon, [])
-  const problems = status.problems?.flatMap((problem) => [
+  const problems = status.problems.flatMap((problem) => [
     { ...problem, id: 'power', kind: 'power', status: 'handled', needsPerson: false, hasRingReason: false } as const,
     { ...problem, needsPerson: false, hasRingReason: true },
   ])
@@ -83,7 +83,7 @@ test('a reason to ring needs the owner, although a power failure that is handled
 test('a red problem whose alerts are still pending neither calls the owner nor gives an all-clear', async () => {
   const daemon = Object.assign(new FakeDaemon(), firing(fullDisk()))
   const status = buildStatusView(daemon, [])
-  const problems = status.problems?.map((problem) => ({ ...problem, needsPerson: false, alerts: [] }))
+  const problems = status.problems.map((problem) => ({ ...problem, needsPerson: false, alerts: [] }))
   const { headline, summary } = await assessSite(daemon, { ...status, problems }, [])
   expect([headline.tone, summary.needsOwner]).toEqual(['critical', 'unknown'])
 })

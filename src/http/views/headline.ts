@@ -78,7 +78,7 @@ function countUnlistedAlerts({ health }: Status): number {
  * an acknowledged problem still counts, and a silenced one does not.
  */
 function assessNeedForOwner(site: Site, problems: readonly ProblemRow[], { tone }: Headline, counts: Counts) {
-  const waitingIds = new Set(site.status.problems?.filter(({ needsPerson }) => needsPerson).map(({ id }) => id))
+  const waitingIds = new Set(site.status.problems.filter(({ needsPerson }) => needsPerson).map(({ id }) => id))
   const critical = problems.filter((problem) => problem.tone === 'critical')
   // A node is red for a few seconds before the probes show whether it can be repaired. No alert has fired by then.
   const isConfirmed = ({ id, alerts }: ProblemRow) => waitingIds.has(id) || alerts.length > 0

@@ -31,7 +31,7 @@ export function buildProblemRows(
 ): ProblemRow[] {
   // That its node is offline would only repeat the title of a failed host.
   const offlineAlerts = new Set<unknown>(alerts.flatMap(({ id, name }) => (isAlert(name, 'PveNodeOffline') ? id : [])))
-  return (status.problems ?? []).map((problem) => {
+  return status.problems.map((problem) => {
     const { id, kind, planned, title, detail, doing, due, acknowledgedBy, silenced, runbook } = problem
     const alert = alerts.find((row) => row.id === problem.alerts[0])
     // Ignoring applies to one subject. If several have this alert, each is ignored on the problem's own screen.

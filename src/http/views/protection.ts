@@ -9,13 +9,13 @@ import { fitRemedyToVariables } from '../../core/variable-advice.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { currentClusters, getCheckContext } from './cluster-models.ts'
 
-const AREAS = {
-  guests: assessGuests,
-  applications: assessApplications,
-  services: assessServices,
-  hosts: assessHosts,
-  power: assessPower,
-}
+const AREAS = [
+  ['guests', assessGuests],
+  ['applications', assessApplications],
+  ['services', assessServices],
+  ['hosts', assessHosts],
+  ['power', assessPower],
+] as const
 
 const STARTING_MS = MINUTE_MS
 const NOT_READ_YET = 'Waiting for the first data from Proxmox.'
@@ -33,7 +33,7 @@ export function listProtectionViews(daemon: Daemon, risks: readonly Risk[]): Pro
       command: command && formatRootCommand(`proxmox-watchdog ${command}`, lacksSudo),
     }
   }
-  return Object.entries(AREAS).map(([area, assess]) => {
+  return AREAS.map(([area, assess]) => {
     const coverage = assess(inputs)
     const omission = coverage.omission && fitToMachine(coverage.omission)
     return { area, state: coverage.state, ...fitToMachine(coverage), omission }

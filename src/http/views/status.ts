@@ -1,7 +1,4 @@
-import type { Problem } from '../../api/problems.ts'
 import type { Health, Status } from '../../api/status.ts'
-import type { SiteProblem } from '../../api/values.ts'
-import { toUnprotectedJson } from '../../core/risk-catalog/released.ts'
 import { getEffectiveMode } from '../../core/state/initial.ts'
 import { findSingleNodeCluster, wordForSingleNode } from '../../core/state/single-node.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
@@ -52,10 +49,8 @@ export function buildStatusView(
     brokenProbes: [...(round?.brokenProbes ?? [])],
     problems,
     pastReboots: countPastReboots(daemon, problems),
-    troubles: toLegacyProblems(problems),
-    risks: mapDefined(risks, toRiskViews),
-    protection: risks && listProtectionViews(daemon, risks),
-    unprotected: risks?.flatMap(toUnprotectedJson),
+    risks: toRiskViews(risks ?? []),
+    protection: risks === undefined ? [] : listProtectionViews(daemon, risks),
     isSingleNode: findSingleNodeCluster(state) === undefined ? undefined : true,
     hosts,
     references: listReferenceViews(context),
@@ -123,14 +118,4 @@ function trySummarizeAlerting(daemon: Daemon): Health['alerting'] {
  */
 export function isStoreWritable(daemon: Daemon): boolean {
   return daemon.state().liveRound.now?.storeOk !== false
-}
-
-/**
- * Converts problems to the format that older clients expect, which has only a severity and a message. Informational
- * problems are omitted.
- */
-function toLegacyProblems(problems: readonly Problem[]): SiteProblem[] {
-  return problems.flatMap(({ severity, title }): SiteProblem[] =>
-    severity === 'info' ? [] : [{ severity: severity === 'warning' ? severity : 'critical', sentence: `${title}.` }],
-  )
 }

@@ -32,7 +32,7 @@ export function findTopProblem(
   const planned = rows.find(({ kind, planned }) => planned && kind !== 'pause')
   if (unreadableClusters.length === 0) return serious[0] ?? planned
 
-  const { problems = [] } = status
+  const { problems } = status
   const downIds = new Set(problems.filter((problem) => reportsDown(problem, status)).map(({ id }) => id))
   const reason = problems.find(
     ({ runbook, cluster = '' }) => UNREADABLE_ANCHORS.has(runbook) && unreadableClusters.includes(cluster),

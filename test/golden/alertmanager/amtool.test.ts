@@ -124,7 +124,7 @@ describe.skipIf(reason)('amtool agrees', () => {
       const read = parseAlertmanagerYaml(text, file)
       const report = read.ok ? checkAlertmanager(read.source, { deadMan, relays: [] }) : undefined
       expect(report?.findings).toEqual([])
-      expect(report?.deadMan).toEqual([{ receiver: 'proxmox-watchdog', tellsSomebody: true, everyMs: 60_000 }])
+      expect(report?.deadMan).toEqual([{ receiver: 'proxmox-watchdog', notifies: true, everyMs: 60_000 }])
     }
   })
 })

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import type { AuditFinding } from '../../../src/api/audit.ts'
 import { audit, worstSeverity } from '../../../src/core/audit/audit.ts'
 import { RISKS } from '../../../src/core/risk-catalog/catalog.ts'
-import { toAuditJson } from '../../../src/core/risk-catalog/released.ts'
+import { toAuditJson } from '../../../src/core/risk-catalog/outputs.ts'
 import { inputOf, type Situation } from './situation.ts'
 
 const FOLDER = new URL('.', import.meta.url)

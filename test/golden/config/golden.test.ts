@@ -6,7 +6,7 @@ import { parseConfiguration } from '../../../src/config/load.ts'
 import { formatProblems } from '../../../src/config/problem.ts'
 import { findConfigurationRisks } from '../../../src/config/risks/risks.ts'
 import { showConfiguration } from '../../../src/config/show.ts'
-import { toConfigurationWarning } from '../../../src/core/risk-catalog/released.ts'
+import { toConfigurationWarning } from '../../../src/core/risk-catalog/outputs.ts'
 
 /**
  * Each `CASE.yaml` is loaded, and the output is compared with `CASE.txt`. A line `# env: NAME=VALUE` sets a variable,

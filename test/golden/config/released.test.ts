@@ -4,7 +4,7 @@ import { parseEnv } from 'node:util'
 import { expect, it } from 'vitest'
 import { run } from '../../faces/command-line.ts'
 
-/** This folder holds the examples as they were released. Users have copied them, so they must never be edited. */
+/** This folder holds the examples as they were released. Users have copied them, so only an upgrade step may change them. */
 const folder = join(import.meta.dirname, 'released')
 const files = readdirSync(folder).filter((name) => name.endsWith('.yaml'))
 const PASSED = { code: 0, err: '', out: expect.not.stringContaining('warning:') }

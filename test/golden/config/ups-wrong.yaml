@@ -11,6 +11,6 @@ ups:
     - { host: pve3, units: [rack] }
     - { host: pve1, units: [rack] }
   primary: [pve2]
-  phases:
+  stages:
     - { name: last, after: 15m, hosts: [pve1] }
     - { name: early, after: 5m, hosts: [pve1, pve3] }

@@ -1,7 +1,7 @@
 import os from 'node:os'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { runsWatchdog } from '../../../src/core/dependencies/queries.ts'
-import { toUnprotectedJson } from '../../../src/core/risk-catalog/released.ts'
+import { describeRisk } from '../../../src/core/risk-catalog/risk.ts'
 import { deterministicUuid } from '../../../src/lab/servers/pve/guest-handlers.ts'
 import type { Guest } from '../../../src/lab/world/index.ts'
 import { Audience, settingsWith } from '../problems/audience.ts'
@@ -53,7 +53,7 @@ function pod(sections: object = {}, hasTimer = true) {
       world.relayChanges.map(({ outlet, on, by }) => `pve${outlet + 1} ${on ? 'on' : 'off'} by ${by}`),
     wait: (minutes: number, isOver?: () => boolean) => site.pass(minutes * MINUTE_MS, isOver),
     refusals: (host: string) => watchdog.daemon?.state().liveHosts[host]?.refusals ?? [],
-    gaps: () => watchdog.daemon?.risks().flatMap(toUnprotectedJson) ?? [],
+    gaps: () => watchdog.daemon?.risks().map((risk) => ({ code: risk.code, sentence: describeRisk(risk) })) ?? [],
     async whatIf(host: string) {
       const answer = site.ask('what-if', (daemon) => daemon.whatIf({ host, fresh: true }))
       await site.pass(MINUTE_MS / 2)

@@ -1,6 +1,6 @@
 import os from 'node:os'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { toUnprotectedJson } from '../../../src/core/risk-catalog/released.ts'
+import { describeRisk } from '../../../src/core/risk-catalog/risk.ts'
 import type { GuestSpec } from '../../../src/lab/world/index.ts'
 import { Audience, settingsWith } from '../problems/audience.ts'
 import { addressOf, GATEWAY, usualSurroundings } from '../together/layout.ts'
@@ -72,8 +72,7 @@ function home({ nodes: count = 3, isRouted = false, container, hasHa, sections }
     gaps: () =>
       watchdog.daemon
         ?.risks()
-        .flatMap(toUnprotectedJson)
-        .map(({ code, sentence }) => `${code}: ${sentence}`)
+        .map((risk) => `${risk.code}: ${describeRisk(risk)}`)
         .join('\n'),
   }
 }

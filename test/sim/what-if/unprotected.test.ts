@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { buildStatusView } from '../../../src/http/views/status.ts'
+import { describeRisk } from '../../../src/core/risk-catalog/risk.ts'
 import { Audience } from '../problems/audience.ts'
 import { BY } from '../together/episodes.ts'
 import { MINUTE_MS, Site } from '../together/site.ts'
@@ -32,8 +32,8 @@ function open(spec: SiteSpec, sections: object = {}) {
         .map(({ status, summary, description }) => `${status}: ${summary}. ${description}`),
     listed() {
       const { daemon } = site.watchdog
-      const gaps = daemon && site.watchdog.inProcess(() => buildStatusView(daemon, []).unprotected)
-      return gaps?.flatMap(({ code, sentence }) => (code === 'unrecoverable-host' ? sentence : []))
+      const risks = daemon && site.watchdog.inProcess(() => daemon.risks())
+      return risks?.filter(({ code, isAccepted }) => code === 'unrecoverable-host' && !isAccepted).map(describeRisk)
     },
   }
 }

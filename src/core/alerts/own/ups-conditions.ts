@@ -12,7 +12,7 @@ import {
   hasFreshStatus,
   reportsOutputOff,
 } from '../../queries/supply.ts'
-import { isPlanObstacle } from '../../risk-catalog/released.ts'
+import { isPlanObstacle } from '../../risk-catalog/outputs.ts'
 import { describeRisk } from '../../risk-catalog/risk.ts'
 import type { HostProgress, LiveUpsState } from '../../state/features/ups.ts'
 import { getClusterFeeds } from '../../state/initial.ts'

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { NightOptions, PowerNight } from '../../../../test/sim/power/power-night.ts'
 import { haTwo, night, three } from '../../../../test/sim/power/story.ts'
-import { toPlanJson } from '../../risk-catalog/released.ts'
+import { toPlanJson } from '../../risk-catalog/outputs.ts'
 import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
 import { summarizeReturn } from '../../ups/return-risks.ts'

@@ -11,7 +11,7 @@ export function WhatIfCard({ host }: { host: string }) {
   return (
     <Card title={`If ${host} fails now`}>
       <FetchedContent state={prediction}>
-        {({ lines, unseen, risks = [] }) => (
+        {({ lines, unseen, risks }) => (
           <>
             <StatusList
               messages={[

@@ -37,7 +37,7 @@ ups:
     - { host: pve1, units: [rack] }
     - { host: pve2, units: [rack], mac: "bc:24:11:00:00:02" }
     - { host: pve3, units: [rack], mac: "bc:24:11:00:00:03" }
-  phases:
+  stages:
     - { name: shed, after: 2m, shed: [batch] }
     - { name: secondaries, after: 5m, chargeBelow: 60, hosts: [pve2, pve3] }
     - { name: last, after: 15m, runtimeBelow: 8m, hosts: [pve1] }

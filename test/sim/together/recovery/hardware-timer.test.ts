@@ -1,6 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { activeUpdateRun } from '../../../../src/core/queries/active-update.ts'
-import { toUnprotectedJson } from '../../../../src/core/risk-catalog/released.ts'
 import { buildHostReport } from '../../../../src/http/views/hosts.ts'
 import type { ClusterNode } from '../../../../src/lab/world/index.ts'
 import { deepTest } from '../../../support/sampling.ts'
@@ -51,7 +50,6 @@ async function open(spec: SiteSpec) {
     gaps: () =>
       daemon()
         .risks()
-        .flatMap(toUnprotectedJson)
         .filter(({ code }) => code === 'no-reset' || code === 'no-power-device'),
     posts: (sinceMs = 0) =>
       audience
@@ -66,7 +64,7 @@ deepTest(
   async () => {
     const { site, daemon, ask, prove, guests, selfReset, gaps, posts } = await open(LONE)
     const before = guests()
-    expect(gaps()).toMatchObject([{ code: 'no-reset', command: 'sudo proxmox-watchdog node-watchdog hardware pve1' }])
+    expect(gaps()).toMatchObject([{ code: 'no-reset', command: 'node-watchdog hardware pve1' }])
     expect(await prove()).toMatch(/^pve1 passed the timer test: Intel TCO \(iTCO_wdt\) reset it after 10 s/)
     expect(guests()).toEqual(before)
     expect(posts().join('\n')).not.toMatch(/CRITICAL|WARNING/)
