@@ -80,8 +80,10 @@ describe.skipIf(reason)('import directions', () => {
   })
 
   test('no decision can know that a risk was accepted', () => {
-    const deciders = sources.filter((path) => /^src\/core\/(?!risks\/|risk-catalog\/|alerts\/routing\/)/.test(path))
-    expect(places(deciders, /risks\/acceptance\.ts|\bparseAcceptedRisk\b/)).toEqual([])
+    const deciders = sources.filter((path) =>
+      /^src\/core\/(?!risks\/|risk-catalog\/|alerts\/routing\/|alert-catalog\/types)/.test(path),
+    )
+    expect(places(deciders, /risks\/acceptance\.ts|\bAcceptedRisk\b/)).toEqual([])
   })
 
   test('one file acts on the setting alerts.ring', () => {

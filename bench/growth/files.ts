@@ -7,7 +7,7 @@ import { createLog } from '../../src/app/log.ts'
 import { startDaemon } from '../../src/app/start.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import { analyzeRebootFiles } from '../../src/cli/journal/analyze-reboot.ts'
-import { toStoredBreadcrumb } from '../../src/core/state/stored-names.ts'
+import { formatBreadcrumb } from '../../src/store/breadcrumbs.ts'
 import { sampleBreadcrumb } from '../../test/support/store/samples.ts'
 import type { BenchModule } from '../row.ts'
 import { measureGrowth, type PreparedRun } from './measure.ts'
@@ -40,7 +40,7 @@ function prepareStartup(count: number): PreparedRun {
   mkdirSync(join(directory, 'breadcrumbs'))
   for (let index = 0; index < count; index += 1) {
     const record = sampleBreadcrumb({ operation: `plan-${index}`, device: 'strip', outlet: `${index}` })
-    writeFileSync(join(directory, 'breadcrumbs', `i-plan-${index}.0.json`), JSON.stringify(toStoredBreadcrumb(record)))
+    writeFileSync(join(directory, 'breadcrumbs', `i-plan-${index}.0.json`), formatBreadcrumb(record))
   }
   const text = [
     `stateDirectory: ${directory}`,

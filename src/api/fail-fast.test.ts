@@ -21,8 +21,8 @@ test.each([
 test('only the first invalid host and row of a state export are examined', () => {
   const snapshot = JSON.parse(JSON.stringify(toExportedSnapshot(healthySiteState(), NOON)))
   snapshot.state.policy.hosts = emptyItems
-  snapshot.state.hostsNow = { first: 1, second: 2 }
-  const paths = ['hosts.0.name', 'hosts.0.levels', 'hosts.0.channels', 'hostsNow.first']
+  snapshot.state.liveHosts = { first: 1, second: 2 }
+  const paths = ['hosts.0.name', 'hosts.0.levels', 'hosts.0.channels', 'liveHosts.first']
   expect(parseStateSnapshot(snapshot)).toEqual({
     ok: false,
     messages: paths.map((path) => expect.stringContaining(path)),

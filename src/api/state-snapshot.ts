@@ -1,6 +1,6 @@
 import { z } from 'zod'
+import { convertExport } from '../core/migration/files.ts'
 import { SNAPSHOT_FORMAT_NAME, SNAPSHOT_FORMAT_VERSION, type StateSnapshot } from '../core/plan/snapshot.ts'
-import { fromStoredState, toStoredCollection } from '../core/state/stored-names.ts'
 import { DURABLE_COLLECTION_NAMES } from '../core/state/types.ts'
 import type { UpsPolicy } from '../core/state/ups-policy.ts'
 import { failFastArray, failFastRecord } from './fail-fast.ts'
@@ -68,10 +68,10 @@ const stateSnapshotSchema = z.looseObject({
       references: failFastArray(z.looseObject({})),
       devices: failFastArray(z.looseObject({ name: z.string(), outlets: failFastArray(z.looseObject({})) })),
     }),
-    ...Object.fromEntries(DURABLE_COLLECTION_NAMES.map((name) => [toStoredCollection(name), tableRowsSchema])),
-    hostsNow: tableRowsSchema,
-    devicesNow: tableRowsSchema,
-    roundNow: z.looseObject({
+    ...Object.fromEntries(DURABLE_COLLECTION_NAMES.map((name) => [name, tableRowsSchema])),
+    liveHosts: tableRowsSchema,
+    liveDevices: tableRowsSchema,
+    liveRound: z.looseObject({
       now: z.looseObject({
         round: z.number(),
         at: timestampSchema,
@@ -81,7 +81,7 @@ const stateSnapshotSchema = z.looseObject({
       }),
     }),
     feeds: tableRowsSchema,
-    upsNow: tableRowsSchema,
+    liveUps: tableRowsSchema,
     powerSites: tableRowsSchema,
   }),
 })
@@ -92,11 +92,8 @@ export function parseStateSnapshot(
 ):
   | { readonly ok: true; readonly snapshot: StateSnapshot }
   | { readonly ok: false; readonly messages: readonly string[] } {
-  const parsed = stateSnapshotSchema.safeParse(json)
-  if (parsed.success) {
-    const situation = { ...parsed.data, state: fromStoredState(parsed.data.state) }
-    return { ok: true, snapshot: situation as unknown as StateSnapshot }
-  }
+  const parsed = stateSnapshotSchema.safeParse(convertExport(json))
+  if (parsed.success) return { ok: true, snapshot: parsed.data as unknown as StateSnapshot }
   const messages = parsed.error.issues
     .slice(0, 10)
     .map(({ path, message }) => `${path.join('.') || 'top level'}: ${message}`)

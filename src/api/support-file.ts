@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { convertSupportFile } from '../core/migration/files.ts'
 import type { Result } from '../core/result.ts'
 import {
   type RecordedDecision,
@@ -30,8 +31,7 @@ const supportFileSchema = z.object({
   format: z.literal(SUPPORT_FORMAT_NAME),
   version: z.literal(SUPPORT_FORMAT_VERSION),
   watchdogVersion: z.string(),
-  // Version 0.4.0 always wrote the sentences, and did not have this field.
-  hasSentences: z.boolean().default(true),
+  hasSentences: z.boolean(),
   leftOut: failFastRecord(z.number()),
   keptNames: failFastArray(z.string()),
   decisions: failFastArray(decisionSchema, MAX_DECISIONS),
@@ -48,7 +48,7 @@ export type SupportFile = Omit<z.output<typeof supportFileSchema>, 'decisions'> 
 
 /** Validates parsed JSON as a file that `support` wrote. The sentence of a failure names the invalid fields. */
 export function parseSupportFile(json: unknown): Result<{ file: SupportFile }> {
-  const parsed = supportFileSchema.safeParse(json)
+  const parsed = supportFileSchema.safeParse(convertSupportFile(json))
   if (parsed.success) return { ok: true, file: parsed.data as unknown as SupportFile }
   const problems = parsed.error.issues.slice(0, 5).map(({ path, message }) => `${path.join('.')}: ${message}`)
   return { ok: false, sentence: `This version cannot read the support file (${problems.join('; ')}).` }

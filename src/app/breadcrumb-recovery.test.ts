@@ -2,10 +2,9 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createStoreTempDirectory, removeDirectory, sampleBreadcrumb } from '../../test/support/store/samples.ts'
-import { toStoredBreadcrumb } from '../core/state/stored-names.ts'
 import type { Input, State } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
-import { openBreadcrumbFolder } from '../store/breadcrumbs.ts'
+import { formatBreadcrumb, openBreadcrumbFolder } from '../store/breadcrumbs.ts'
 import { BreadcrumbRecovery } from './breadcrumb-recovery.ts'
 
 let directory: string
@@ -19,7 +18,7 @@ afterEach(() => removeDirectory(directory))
 function leave(count: number, part: (index: number) => object): void {
   for (let index = 0; index < count; index++) {
     const left = sampleBreadcrumb({ operation: `cycle-${index}`, outlet: `${index}`, ...part(index) })
-    writeFileSync(join(directory, 'breadcrumbs', `i-cycle-${index}.x.json`), JSON.stringify(toStoredBreadcrumb(left)))
+    writeFileSync(join(directory, 'breadcrumbs', `i-cycle-${index}.x.json`), formatBreadcrumb(left))
   }
 }
 

@@ -7,11 +7,10 @@ import { sampleBreadcrumb } from '../../test/support/store/samples.ts'
 import type { AlertingConfiguration } from '../config/alerting.ts'
 import type { Configuration } from '../config/configuration.ts'
 import type { Policy } from '../core/state/policy.ts'
-import { toStoredBreadcrumb } from '../core/state/stored-names.ts'
 import type { Event } from '../core/state/types.ts'
 import { RoundProber } from '../engine/probe-rounds.ts'
 import type { OutletReading, PowerDevice } from '../ports/power-device.ts'
-import { openBreadcrumbFolder } from '../store/breadcrumbs.ts'
+import { formatBreadcrumb, openBreadcrumbFolder } from '../store/breadcrumbs.ts'
 import { openStore } from '../store/open.ts'
 import type { DaemonComponents } from './assemble.ts'
 import { type DaemonDeps, RunningDaemon } from './daemon.ts'
@@ -162,7 +161,7 @@ test('hundreds of breadcrumbs are all processed while monitoring continues', asy
   mkdirSync(folder)
   for (let index = 0; index < 120; index++) {
     const left = sampleBreadcrumb({ operation: `cycle-${index}`, device: 'strip', outlet: '0', offAtWallMs: index })
-    writeFileSync(join(folder, `i-cycle-${index}.x.json`), JSON.stringify(toStoredBreadcrumb(left)))
+    writeFileSync(join(folder, `i-cycle-${index}.x.json`), formatBreadcrumb(left))
   }
   const strip = new PromptStrip()
   strip.on = false

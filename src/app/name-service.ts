@@ -80,16 +80,12 @@ export class NameService {
     })
   }
 
-  /**
-   * An unused name is kept for a while, because its secret may only be unreadable at the moment. A name without a dot is
-   * not, because version 0.3.0 took keys and tokens for such names.
-   */
+  /** An unused name is kept for a while, because its secret may only be unreadable at the moment. */
   #forgetUnusedNames(): void {
     const { clock, configuration } = this.#deps
     const configured = new Set(listConfiguredNames(configuration()))
     for (const [name, { atMs }] of this.#file.entries) {
-      const isWorthKeeping = name.includes('.') && clock.now().wallMs - atMs <= FORGET_UNUSED_AFTER_MS
-      if (!configured.has(name) && !isWorthKeeping) this.#file.set(name, undefined)
+      if (!configured.has(name) && clock.now().wallMs - atMs > FORGET_UNUSED_AFTER_MS) this.#file.set(name, undefined)
     }
     this.#file.flush()
   }

@@ -24,6 +24,7 @@ import { ConfigurationChanges } from './configuration/changes.ts'
 import { type ReloadedConfiguration, summarizeProblems } from './configuration/read-in-child.ts'
 import { type ReloadedComponents, RunningDaemon } from './daemon.ts'
 import { type Log, logEvent } from './log.ts'
+import { forgetMistakenNames, logMigration } from './migration.ts'
 import type { ClusterClientsDeps } from './proxmox/clients.ts'
 import type { GuestAccess } from './proxmox/deps.ts'
 import { Recorder } from './support/recorder.ts'
@@ -85,6 +86,7 @@ export async function startDaemon(options: StartOptions): Promise<StartedDaemon 
         directory: configuration.stateDirectory,
         retentionMs: configuration.history.keepMs,
         now: () => options.clock.now(),
+        onMigrated: (report) => logMigration(options.log, report),
         onUnreadableAlert: ({ table, id, reason }) =>
           options.log.error(`A stored alert record is invalid and was set aside: ${table}/${id} (${reason}).`),
       })
@@ -100,6 +102,7 @@ export async function startDaemon(options: StartOptions): Promise<StartedDaemon 
       `A record in the state database is invalid and was set aside: ${row.collection}/${row.key} (${row.reason}).`,
     )
   }
+  if (opened.ok && opened.found.isOld) forgetMistakenNames(configuration)
   const daemon = await createDaemon(options, configuration, store, breadcrumbs)
   daemon.subscribe((event) => logEvent(options.log, event))
   daemon.start(describeStateLoss(openReport, breadcrumbs, configuration))

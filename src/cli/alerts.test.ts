@@ -143,8 +143,12 @@ describe('alerts', () => {
 
   it('alerts unignore ends every acceptance of a risk by its name', async () => {
     const accept = (id: number, risk: string) => {
-      const matchers = ['ignored', JSON.stringify({ id: risk, severity: 'warning', subjects: [], alerts: [] })]
-      return { id, matchers, startsMs: 0, endsMs: 2e14, by: 'cli:anna', comment: '' }
+      const rule = {
+        matchers: [],
+        isIgnoreRule: true,
+        risk: { id: risk, severity: 'warning', subjects: [], alerts: [] },
+      }
+      return { id, ...rule, startsMs: 0, endsMs: 2e14, by: 'cli:anna', comment: '' }
     }
     alerting.silenced = [accept(3, 'one-channel'), accept(4, 'no-way-up'), accept(5, 'one-channel')]
     expect(await ask('unignore', 'one-channel')).toMatchObject({ code: 0 })
@@ -163,8 +167,8 @@ describe('alerts', () => {
       ['endSilence', 7, 'cli:anna'],
       ['acceptRisk', 'unrecoverable-host.runs-here', 'cli:anna', ''],
     ])
-    const matchers = ['ignored', 'alertname="PveGuestDown"', 'guest="qemu/104"']
-    alerting.silenced = [{ id: 7, matchers, startsMs: 0, endsMs: 2e14, by: 'cli:anna', comment: 'a test VM' }]
+    const rule = { matchers: ['alertname="PveGuestDown"', 'guest="qemu/104"'], isIgnoreRule: true }
+    alerting.silenced = [{ id: 7, ...rule, startsMs: 0, endsMs: 2e14, by: 'cli:anna', comment: 'a test VM' }]
     expect((await ask('silences')).out).toMatch(
       /7 +PveGuestDown for guest qemu\/104 +never \(ignored\) +cli:anna +a test VM/,
     )

@@ -4,7 +4,8 @@ import { dirname, resolve } from 'node:path'
 import { backup, DatabaseSync } from 'node:sqlite'
 import { failure } from '../core/result.ts'
 import { type StoreFailure, type StoreResult, toStoreFailure } from './failure.ts'
-import { scrubLegacyNames } from './legacy-names.ts'
+import { runEdits } from './migration/edit.ts'
+import { planSecretRemoval } from './migration/secrets.ts'
 import { syncDirectory } from './state-directory.ts'
 
 const SQLITE_OK = 0
@@ -17,14 +18,18 @@ export type BackupOutcome = StoreResult<{ file: string }>
  * during the backup. The copy is moved to `file` only after it has been verified and synced, so `file` is never
  * incomplete. Fails with `exists` if `file` already exists. The promise never rejects.
  */
-export async function backUpDatabase(database: DatabaseSync, file: string): Promise<BackupOutcome> {
+export async function backUpDatabase(
+  database: DatabaseSync,
+  file: string,
+  copyTo = (rawFile: string): Promise<void> | void => copyDatabase(database, rawFile),
+): Promise<BackupOutcome> {
   const target = resolve(file)
   const tempFile = `${target}.partial-${randomBytes(4).toString('hex')}`
   const rawFile = `${tempFile}-raw`
   if (existsSync(target)) return alreadyExistsFailure(target)
   try {
     for (const name of [rawFile, tempFile]) closeSync(openSync(name, 'wx', 0o640))
-    await copyDatabase(database, rawFile)
+    await copyTo(rawFile)
     const corruption = findIntegrityError(rawFile)
     if (corruption !== undefined)
       return failure('corrupt', `The backup ${target} failed its integrity check: ${corruption}.`)
@@ -40,13 +45,13 @@ export async function backUpDatabase(database: DatabaseSync, file: string): Prom
 
 /**
  * Writes only the current rows of `rawFile` to `tempFile`. The backup API also copies the remains of deleted rows, and
- * an offline backup may read a database that no start has scrubbed yet. Both may hold a secret.
+ * the database may not have been migrated yet. Both may hold a secret.
  */
 function rebuild(rawFile: string, tempFile: string): void {
   const copy = new DatabaseSync(rawFile)
   try {
     copy.exec('pragma locking_mode = exclusive; pragma synchronous = off')
-    scrubLegacyNames(copy)
+    runEdits(copy, planSecretRemoval(copy))
     copy.prepare('vacuum into ?').run(tempFile)
   } finally {
     copy.close()

@@ -3,9 +3,8 @@ import { mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } f
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { createStoreTempDirectory, removeDirectory, sampleBreadcrumb } from '../../test/support/store/samples.ts'
-import { toStoredBreadcrumb } from '../core/state/stored-names.ts'
 import type { Breadcrumbs } from '../ports/journal.ts'
-import { openBreadcrumbFolder } from './breadcrumbs.ts'
+import { formatBreadcrumb, openBreadcrumbFolder } from './breadcrumbs.ts'
 
 let directory: string
 let folder: string
@@ -66,10 +65,7 @@ describe('breadcrumbs', () => {
     writeFileSync(join(folder, 'empty.json'), '')
     writeFileSync(join(folder, 'half.json'), JSON.stringify(sampleBreadcrumb()).slice(0, 40))
     writeFileSync(join(folder, 'shape.json'), JSON.stringify({ intent: 'i1' }))
-    writeFileSync(
-      join(folder, 'huge.json'),
-      JSON.stringify(toStoredBreadcrumb(sampleBreadcrumb({ reason: 'x'.repeat(100_000) }))),
-    )
+    writeFileSync(join(folder, 'huge.json'), formatBreadcrumb(sampleBreadcrumb({ reason: 'x'.repeat(100_000) })))
     writeFileSync(join(folder, '.i-i1.0.json.draft'), 'what a power cut left')
     mkdirSync(join(folder, 'folder.json'))
     execFileSync('mkfifo', [join(folder, 'pipe.json')])

@@ -14,24 +14,30 @@ import {
 import { join } from 'node:path'
 import { z } from 'zod'
 import { failure } from '../core/result.ts'
-import { fromStoredBreadcrumb, toStoredBreadcrumb } from '../core/state/stored-names.ts'
 import type { Breadcrumb, Breadcrumbs, CommitOutcome } from '../ports/journal.ts'
 import { toStoreFailure } from './failure.ts'
-import { replaceLegacyIds } from './legacy-ids.ts'
+import { replaceOldDeviceIds } from './migration/secrets.ts'
 import { ensureDirectory, syncDirectory } from './state-directory.ts'
 
-const breadcrumbSchema = z.looseObject({
-  operation: z.string(),
-  target: z.string(),
-  device: z.string(),
-  outlet: z.string(),
-  deviceId: z.string().optional(),
-  reason: z.string(),
-  offAtWallMs: z.number(),
-  bootId: z.string(),
-  offAtMonoMs: z.number(),
-  holdMs: z.number(),
-})
+const breadcrumbSchema = z
+  .looseObject({
+    intent: z.string(),
+    target: z.string(),
+    device: z.string(),
+    outlet: z.string(),
+    deviceId: z.string().optional(),
+    reason: z.string(),
+    offAtWallMs: z.number(),
+    bootId: z.string(),
+    offAtMonoMs: z.number(),
+    holdMs: z.number(),
+  })
+  .transform(({ intent, ...fields }) => ({ operation: intent, ...fields }))
+
+/** The file calls the operation `intent`. Its format never changes, so that any release can turn the outlet on. */
+export function formatBreadcrumb({ operation, ...fields }: Breadcrumb): string {
+  return `${JSON.stringify({ intent: operation, ...fields })}\n`
+}
 
 /** The maximum size of a valid breadcrumb file. A breadcrumb records an outlet that must be switched back on. */
 const MAX_BREADCRUMB_BYTES = 64 * 1024
@@ -122,7 +128,8 @@ function digest(text: string): string {
  */
 function writeBreadcrumb(stateDirectory: string, folder: string, breadcrumb: Breadcrumb): CommitOutcome {
   const errorPrefix = `Could not write the power-off record for outlet ${breadcrumb.outlet} on ${breadcrumb.device}`
-  if (!breadcrumbSchema.safeParse(breadcrumb).success)
+  const text = formatBreadcrumb(breadcrumb)
+  if (!breadcrumbSchema.safeParse(JSON.parse(text)).success)
     return failure('invalid', `${errorPrefix}: its content is invalid.`)
   const name = breadcrumbFileName(breadcrumb)
   const tempFile = join(folder, `.${name}.draft`)
@@ -133,7 +140,7 @@ function writeBreadcrumb(stateDirectory: string, folder: string, breadcrumb: Bre
     syncDirectory(stateDirectory)
     const fd = openSync(tempFile, 'w', 0o640)
     try {
-      writeFileSync(fd, `${JSON.stringify(toStoredBreadcrumb(breadcrumb))}\n`)
+      writeFileSync(fd, text)
       fsyncSync(fd)
     } finally {
       closeSync(fd)
@@ -224,7 +231,7 @@ function listDirectoryEntries(folder: string): Dirent[] {
 }
 
 /**
- * Rewrites a breadcrumb to remove a legacy device ID. A failure is ignored, because the breadcrumb stays valid either
+ * Rewrites a breadcrumb to remove an old device ID. A failure is ignored, because the breadcrumb stays valid either
  * way.
  */
 function tryReplaceFile(file: string, tempFile: string, text: string): void {
@@ -246,9 +253,9 @@ function readBreadcrumb(folder: string, name: string): Breadcrumb | undefined {
     const stat = statSync(file)
     if (!stat.isFile() || stat.size > MAX_BREADCRUMB_BYTES) return undefined
     const text = readFileSync(file, 'utf8')
-    const migratedText = replaceLegacyIds(text)
+    const migratedText = replaceOldDeviceIds(text)
     if (migratedText !== text) tryReplaceFile(file, join(folder, `.${name}.draft`), migratedText)
-    const parsed = breadcrumbSchema.safeParse(fromStoredBreadcrumb(JSON.parse(migratedText)))
+    const parsed = breadcrumbSchema.safeParse(JSON.parse(migratedText))
     return parsed.success ? parsed.data : undefined
   } catch {
     return undefined

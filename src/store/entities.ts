@@ -1,5 +1,4 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
-import { fromStoredCollection, fromStoredRow, toStoredCollection, toStoredRow } from '../core/state/stored-names.ts'
 import {
   type Change,
   DURABLE_COLLECTION_NAMES,
@@ -7,14 +6,9 @@ import {
   mapDurableCollections,
   type Snapshot,
 } from '../core/state/types.ts'
-import { replaceLegacyIds } from './legacy-ids.ts'
-import { concealLegacyNames } from './legacy-names.ts'
 import { rowValidationError } from './rows.ts'
 
-/**
- * An unreadable row. It is omitted from the snapshot and moved to the `quarantine` table, never deleted. `collection`
- * is the collection name as stored in the database.
- */
+/** An unreadable row. It is omitted from the snapshot and moved to the `quarantine` table, never deleted. */
 export type UnreadableRow = { readonly collection: string; readonly key: string; readonly reason: string }
 
 export type SnapshotReadResult = { readonly snapshot: Snapshot; readonly unreadable: readonly UnreadableRow[] }
@@ -24,13 +18,12 @@ export function readSnapshot(database: DatabaseSync): SnapshotReadResult {
   const unreadable: UnreadableRow[] = []
   const rows = mapDurableCollections((): [string, unknown][] => [])
   for (const row of database.prepare('select collection, key, value from entity order by collection, key').iterate()) {
-    const storedName = String(row.collection)
-    const collection = fromStoredCollection(storedName)
+    const collection = String(row.collection)
     // Skip unknown collections, which a newer version may have written.
     if (!isDurable(collection)) continue
     const key = String(row.key)
     const parsed = parseRow(collection, row.value)
-    if ('reason' in parsed) unreadable.push({ collection: storedName, key, reason: parsed.reason })
+    if ('reason' in parsed) unreadable.push({ collection, key, reason: parsed.reason })
     else rows[collection].push([key, parsed.value])
   }
   return { snapshot: mapDurableCollections((name) => Object.fromEntries(rows[name])) as Snapshot, unreadable }
@@ -43,8 +36,7 @@ function parseRow(
   if (typeof text !== 'string') return { reason: 'it is not text' }
   let value: unknown
   try {
-    const json = replaceLegacyIds(collection === 'dependencies' ? concealLegacyNames(text) : text)
-    value = fromStoredRow(collection, JSON.parse(json))
+    value = JSON.parse(text)
   } catch {
     return { reason: 'it is not JSON' }
   }
@@ -71,8 +63,8 @@ export function encodeRows(changes: readonly Change[]): { readonly rows: RowWrit
       const reason = rowValidationError(collection, value)
       if (reason !== undefined) return { invalid: `${collection} ${key}: ${reason}` }
     }
-    const json = value === undefined ? undefined : JSON.stringify(toStoredRow(collection, value))
-    rows.push({ collection: toStoredCollection(collection), key, json })
+    const json = value === undefined ? undefined : JSON.stringify(value)
+    rows.push({ collection, key, json })
   }
   return { rows }
 }

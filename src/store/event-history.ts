@@ -31,7 +31,7 @@ const FILTER_CONDITIONS = {
   host: 'host = ?',
   code: 'code = ?',
   severity: 'severity = ?',
-  operation: 'intent = ?',
+  operation: 'operation = ?',
   sinceWallMs: 'wall_ms >= ?',
   untilWallMs: 'wall_ms < ?',
   beforeId: 'id < ?',
@@ -73,7 +73,7 @@ function rowToEvent(row: Record<string, SQLOutputValue>): StoredEvent {
     ...(row.guards === null ? {} : { guards: parseGuards(row.guards as string) }),
     ...(typeof row.facts === 'string' && { facts: parseJson(row.facts) as Event['facts'] }),
   }
-  const subjectFields = { host: row.host, device: row.device, outlet: row.outlet, operation: row.intent }
+  const subjectFields = { host: row.host, device: row.device, outlet: row.outlet, operation: row.operation }
   return { ...event, ...Object.fromEntries(Object.entries(subjectFields).filter(([, value]) => value !== null)) }
 }
 
@@ -85,19 +85,18 @@ function parseGuards(json: string): string[] {
 
 /** Appends events inside the caller's transaction. Throws SQLite errors. */
 export class EventWriter {
-  readonly #database: DatabaseSync
   readonly #insert: StatementSync
 
   constructor(database: DatabaseSync) {
-    this.#database = database
     this.#insert = database.prepare(
-      'insert into event (wall_ms, boot_id, mono_ms, code, severity, host, device, outlet, intent, guards, sentence) values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)',
+      'insert into event (wall_ms, boot_id, mono_ms, code, severity, host, device, outlet, operation, guards, sentence, facts) values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)',
     )
   }
 
   append(events: readonly Event[]): void {
     for (const event of events) {
-      const { lastInsertRowid } = this.#insert.run(
+      const facts = event.guest === undefined ? event.facts : { ...event.facts, guest: event.guest }
+      this.#insert.run(
         event.at.wallMs,
         event.at.bootId,
         event.at.monoMs,
@@ -109,16 +108,8 @@ export class EventWriter {
         event.operation ?? null,
         event.guards === undefined ? null : JSON.stringify(event.guards),
         event.sentence,
+        facts === undefined ? null : JSON.stringify(facts),
       )
-      const facts = event.guest === undefined ? event.facts : { ...event.facts, guest: event.guest }
-      if (facts !== undefined) this.#saveFacts(lastInsertRowid, JSON.stringify(facts))
     }
-  }
-
-  /** Adds the column on its first use. A migration would raise the schema version, which released versions refuse. */
-  #saveFacts(id: SQLInputValue, json: string): void {
-    const column = this.#database.prepare("select 1 from pragma_table_info('event') where name = 'facts'").get()
-    if (column === undefined) this.#database.exec('alter table event add column facts text')
-    this.#database.prepare('update event set facts = ? where id = ?').run(json, id)
   }
 }

@@ -3,9 +3,19 @@ import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { failure } from '../core/result.ts'
 import { type StoreResult, toStoreFailure } from './failure.ts'
+import { type Edit, runEdits } from './migration/edit.ts'
+import { planSchema5 } from './migration/schema-5.ts'
 
 /** One numbered SQL file. For example, `0001-state.sql` brings the schema to version 1. */
-export type Migration = { readonly version: number; readonly name: string; readonly sql: string }
+export type Migration = {
+  readonly version: number
+  readonly name: string
+  readonly sql: string
+  /** Lists the edits that SQL cannot express. It sees the database after `sql`. */
+  readonly plan?: (database: DatabaseSync) => readonly Edit[]
+}
+
+const PLANS: Readonly<Record<number, Migration['plan']>> = { 5: planSchema5 }
 
 /** The ASCII bytes of `pmwd`, which distinguish the state file from other programs' databases. */
 export const APPLICATION_ID = 0x70_6d_77_64
@@ -14,11 +24,10 @@ export const APPLICATION_ID = 0x70_6d_77_64
 export function loadBundledMigrations(): Migration[] {
   const folder = join(import.meta.dirname, 'migrations')
   const names = readdirSync(folder).filter((name) => /^\d{4}-.+\.sql$/.test(name))
-  return names.sort().map((name) => ({
-    version: Number(name.slice(0, 4)),
-    name,
-    sql: readFileSync(join(folder, name), 'utf8'),
-  }))
+  return names.sort().map((name) => {
+    const version = Number(name.slice(0, 4))
+    return { version, name, sql: readFileSync(join(folder, name), 'utf8'), plan: PLANS[version] }
+  })
 }
 
 export type SchemaVersion = { readonly applicationId: number; readonly version: number }
@@ -44,20 +53,38 @@ export function checkSchemaSupported(file: string, found: SchemaVersion, latestV
   return { ok: true }
 }
 
-/**
- * Brings the schema up to date. Each migration runs in its own transaction, so an interrupted migration is rolled back
- * completely.
- */
+/** Brings the schema up to date in one transaction. */
 export function migrate(database: DatabaseSync, migrations: readonly Migration[]): StoreResult {
-  for (const { version, name, sql } of migrations) {
+  try {
+    if (migrations.every(({ version }) => readSchemaVersion(database).version >= version)) return { ok: true }
+    database.exec('begin immediate')
+    const applied = applyMigrations(database, migrations)
+    if (applied.ok) database.exec('commit')
+    return applied
+  } catch (error) {
+    return toStoreFailure(error, 'The database could not be migrated')
+  } finally {
+    if (database.isTransaction) database.exec('rollback')
+  }
+}
+
+/**
+ * Brings the schema up to date inside the caller's transaction, so that an interruption leaves the old schema or the
+ * newest. `plans` remembers the edits of each version, for a caller that repeats this on the same data.
+ */
+export function applyMigrations(
+  database: DatabaseSync,
+  migrations: readonly Migration[],
+  plans = new Map<number, readonly Edit[]>(),
+): StoreResult {
+  for (const { version, name, sql, plan } of migrations) {
     try {
       if (readSchemaVersion(database).version >= version) continue
-      database.exec('begin immediate')
       database.exec(sql)
+      const edits = plans.getOrInsertComputed(version, () => plan?.(database) ?? [])
+      runEdits(database, edits)
       database.exec(`pragma application_id = ${APPLICATION_ID}; pragma user_version = ${version}`)
-      database.exec('commit')
     } catch (error) {
-      if (database.isTransaction) database.exec('rollback')
       const cause = toStoreFailure(error, `The state could not be migrated to schema ${version} (${name})`)
       return cause.code === 'io' ? failure('migration', cause.sentence) : cause
     }

@@ -8,6 +8,7 @@ import { readSnapshot } from './entities.ts'
 import { type EventQuery, readEventHosts, readEvents } from './event-history.ts'
 import { type StoreFailure, type StoreResult, toStoreFailure } from './failure.ts'
 import { checkSchemaSupported, loadBundledMigrations, type Migration, readSchemaVersion } from './migrate.ts'
+import { overlaySchema5 } from './migration/schema-5.ts'
 import { stateFilePath } from './state-directory.ts'
 import type { EventsOutcome } from './store.ts'
 
@@ -90,7 +91,9 @@ function checkDatabase(database: DatabaseSync, file: string, migrations: readonl
     )
   }
   const integrity = database.prepare('pragma quick_check(1)').get()?.quick_check
-  return integrity === 'ok' ? { ok: true } : failure('corrupt', `The state file ${file} is damaged: ${integrity}.`)
+  if (integrity !== 'ok') return failure('corrupt', `The state file ${file} is damaged: ${integrity}.`)
+  if (found.version < 5) overlaySchema5(database)
+  return { ok: true }
 }
 
 function createOfflineState(database: DatabaseSync, context: string): OfflineState {

@@ -4,19 +4,20 @@ import { DatabaseSync } from 'node:sqlite'
 import { failure, type Result } from '../core/result.ts'
 import { type StoreFailure, type StoreResult, toStoreFailure } from './failure.ts'
 import { checkSchemaSupported, type Migration, migrate, readSchemaVersion } from './migrate.ts'
+import { type MigrationOptions, PendingMigration } from './migration/pending.ts'
 import { syncDirectory } from './state-directory.ts'
+
+/** `migration` is set if the file has an older schema. It is staged, and the caller has to commit it. */
+export type OpenDatabase = { readonly database: DatabaseSync; readonly migration?: PendingMigration }
 
 /**
  * The result of opening the database. If the file is corrupt, `damagedDatabase` holds the connection. It is left open,
  * because closing it could modify the file. The caller must close it after moving the file aside.
  */
-export type OpenDatabaseResult = Result<
-  { database: DatabaseSync },
-  StoreFailure & { readonly damagedDatabase?: DatabaseSync }
->
+export type OpenDatabaseResult = Result<OpenDatabase, StoreFailure & { readonly damagedDatabase?: DatabaseSync }>
 
 /** The tables that must exist in the newest schema. */
-export const REQUIRED_TABLES = [
+const REQUIRED_TABLES = [
   'entity',
   'event',
   'quarantine',
@@ -48,14 +49,14 @@ function connect(file: string): DatabaseSync {
   return database
 }
 
-/** Opens an existing state file, checks its integrity, and brings its schema up to date. */
-export function openDatabase(file: string, migrations: readonly Migration[]): OpenDatabaseResult {
+/** Opens an existing state file, checks its integrity, and stages the migration of an older schema. */
+export function openDatabase(file: string, options: MigrationOptions): OpenDatabaseResult {
   const context = `Could not open the state file ${file}`
   let database: DatabaseSync | undefined
   try {
     database = connect(file)
-    const check = checkAndMigrate(database, file, migrations)
-    if (check.ok) return { ok: true, database }
+    const check = checkAndStage(database, file, options)
+    if (check.ok) return check
     return closeAfterFailure(database, check)
   } catch (error) {
     return closeAfterFailure(database, toStoreFailure(error, context))
@@ -69,31 +70,33 @@ function closeAfterFailure(database: DatabaseSync | undefined, cause: StoreFailu
   return cause
 }
 
-function checkAndMigrate(database: DatabaseSync, file: string, migrations: readonly Migration[]): StoreResult {
+function checkAndStage(database: DatabaseSync, file: string, options: MigrationOptions): StoreResult<OpenDatabase> {
+  const latestVersion = options.migrations.at(-1)?.version ?? 0
   const found = readSchemaVersion(database)
   const integrity = database
     .prepare('pragma quick_check(3)')
     .all()
     .map((row) => String(row.quick_check))
   if (integrity[0] !== 'ok') return failure('corrupt', `The state file ${file} is damaged: ${integrity.join('; ')}.`)
-  const schemaCheck = checkSchemaSupported(file, found, migrations.at(-1)?.version ?? 0)
+  const schemaCheck = checkSchemaSupported(file, found, latestVersion)
   if (!schemaCheck.ok) return schemaCheck
   const mode = database.prepare('pragma journal_mode = wal').get()?.journal_mode
   if (mode !== 'wal')
     return failure('io', `The state file ${file} cannot use write-ahead logging (its journal mode is ${mode}).`)
   database.exec('pragma synchronous = full')
-  const migrated = migrate(database, migrations)
-  if (!migrated.ok) return migrated
+  const migration = found.version < latestVersion ? new PendingMigration(database, file, options) : undefined
+  const staged = migration?.stage()
   const tables = new Set(
     database
       .prepare("select name from sqlite_schema where type = 'table'")
       .all()
       .map(({ name }) => name),
   )
+  // A migration fails if a table is missing, and that must count as damage. Every released schema has all of them.
   if (!REQUIRED_TABLES.every((name) => tables.has(name))) {
     return failure('corrupt', `The state file ${file} is damaged: tables are missing.`)
   }
-  return { ok: true }
+  return staged?.ok === false ? staged : { ok: true, database, migration }
 }
 
 /**

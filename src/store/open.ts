@@ -6,10 +6,9 @@ import type { Instant } from '../core/time.ts'
 import type { QuarantinedAlertRow } from './alerts/sql.ts'
 import { readSnapshot, type UnreadableRow } from './entities.ts'
 import { type StoreResult, toStoreFailure } from './failure.ts'
-import { scrubLegacyIds } from './legacy-ids.ts'
-import { scrubLegacyNames } from './legacy-names.ts'
 import { loadBundledMigrations, type Migration } from './migrate.ts'
-import { createDatabase, type OpenDatabaseResult, openDatabase, REQUIRED_TABLES } from './open-database.ts'
+import type { MigrationOptions } from './migration/pending.ts'
+import { createDatabase, type OpenDatabase, type OpenDatabaseResult, openDatabase } from './open-database.ts'
 import { DEFAULT_RETENTION } from './retention.ts'
 import { prepareDirectory, stateFilePath, syncDirectory } from './state-directory.ts'
 import { SqliteStore, type Store } from './store.ts'
@@ -28,6 +27,7 @@ export type StoreOptions = {
   readonly maxAlerts?: number
   /** Called for every unreadable alert row after it has been moved to the `quarantine` table. */
   readonly onUnreadableAlert?: (row: QuarantinedAlertRow) => void
+  readonly onMigrated?: MigrationOptions['onMigrated']
   readonly now: () => Instant
   /** Replaces the shipped migrations, for migration tests. */
   readonly migrations?: readonly Migration[]
@@ -45,6 +45,8 @@ export type StoreOpenReport = {
   readonly quarantinedFilePath?: string
   /** Explains to users what was lost and why. */
   readonly sentence?: string
+  /** Set if the file had an older schema. */
+  readonly isOld?: true
   /** The unreadable rows, which are omitted from `load()` and moved to the `quarantine` table. */
   readonly unreadable: readonly UnreadableRow[]
 }
@@ -54,6 +56,8 @@ export type OpenStoreResult = StoreResult<{ store: Store; found: StoreOpenReport
 /**
  * Opens the state database, or creates it if it is missing. A damaged database does not prevent startup: it is renamed,
  * along with its auxiliary files, and a new one is created.
+ *
+ * An older schema is migrated, on a full disk as soon as there is room.
  *
  * Returns a failure if the path is unusable, the disk is too full for a new file, or a newer version wrote the
  * database. Nothing is changed in these cases. Never throws.
@@ -67,8 +71,8 @@ export function openStore(options: StoreOptions): OpenStoreResult {
   if (!inspection.ok) return inspection
   if (inspection.lossReason !== undefined) return replaceDamagedState(options, file, migrations, inspection.lossReason)
   if (inspection.isMissing) return createAndOpen(options, file, migrations, { created: true })
-  const openResult = openDatabase(file, migrations)
-  if (openResult.ok) return buildStore(openResult.database, options, file, { created: false })
+  const openResult = openDatabase(file, { ...options, migrations })
+  if (openResult.ok) return buildStore(openResult, options, file, { created: false })
   if (openResult.code !== 'corrupt') return openResult
   return replaceDamagedState(options, file, migrations, openResult.sentence, openResult.damagedDatabase)
 }
@@ -127,41 +131,28 @@ function createAndOpen(
   report: Omit<StoreOpenReport, 'unreadable'>,
 ): OpenStoreResult {
   const created = createDatabase(file, migrations)
-  const openResult: OpenDatabaseResult = created.ok ? openDatabase(file, migrations) : created
-  if (openResult.ok) return buildStore(openResult.database, options, file, report)
+  const openResult: OpenDatabaseResult = created.ok ? openDatabase(file, { ...options, migrations }) : created
+  if (openResult.ok) return buildStore(openResult, options, file, report)
   openResult.damagedDatabase?.close()
   const prefix =
     report.quarantinedFilePath === undefined ? '' : `The previous state was moved to ${report.quarantinedFilePath}. `
   return failure(openResult.code, prefix + openResult.sentence)
 }
 
-/**
- * Scrubs the secrets that earlier versions stored, and ignores errors such as a full disk. The next start tries again,
- * and until then `readSnapshot` replaces them in the rows that it loads.
- */
-function tryScrubLegacySecrets(database: DatabaseSync): void {
-  try {
-    if (scrubLegacyNames(database)) database.exec('vacuum; pragma wal_checkpoint(truncate)')
-    scrubLegacyIds(database, REQUIRED_TABLES)
-  } catch {
-    // Any problem with the file is reported by the next operation that needs it.
-  }
-}
-
 function buildStore(
-  database: DatabaseSync,
+  { database, migration }: OpenDatabase,
   options: StoreOptions,
   file: string,
   report: Omit<StoreOpenReport, 'unreadable'>,
 ): OpenStoreResult {
   const { retentionMs = DEFAULT_RETENTION.retentionMs, maxEvents = DEFAULT_RETENTION.maxEvents } = options
   try {
-    tryScrubLegacySecrets(database)
+    const pendingMigration = migration?.commit().ok === false ? migration : undefined
     const { unreadable } = readSnapshot(database)
     const { now, maxAlerts, onUnreadableAlert } = options
     const limits = { retentionMs, maxEvents, maxAlerts }
-    const store = new SqliteStore(database, { file, ...limits, now, unreadable, onUnreadableAlert })
-    return { ok: true, store, found: { ...report, unreadable } }
+    const store = new SqliteStore(database, { file, ...limits, now, unreadable, onUnreadableAlert, pendingMigration })
+    return { ok: true, store, found: { ...report, unreadable, ...(migration && { isOld: true }) } }
   } catch (error) {
     database.close()
     return toStoreFailure(error, `Could not read the state file ${file}`)

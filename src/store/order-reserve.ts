@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { z } from 'zod'
 import type { InboxItem } from '../core/alert-catalog/types.ts'
+import { convertReserveSlot } from '../core/migration/files.ts'
 import { failure } from '../core/result.ts'
-import { fromStoredCollection, fromStoredRow, toStoredCollection, toStoredRow } from '../core/state/stored-names.ts'
 import { type Change, DURABLE_COLLECTION_NAMES, type Event, type Snapshot } from '../core/state/types.ts'
 import type { CommitOutcome, Journal } from '../ports/journal.ts'
 import { toStoreFailure } from './failure.ts'
@@ -13,22 +13,19 @@ import { syncDirectory } from './state-directory.ts'
 
 const SLOT_BYTES = 128 * 1024
 const LENGTH_BYTES = 4
+const SLOT_VERSION = 2
 
 const slotSchema = z.object({
+  version: z.literal(SLOT_VERSION),
   sequence: z.number(),
-  rows: z.array(
+  changes: z.array(
     z
-      .object({
-        collection: z.string().transform(fromStoredCollection).pipe(z.enum(DURABLE_COLLECTION_NAMES)),
-        key: z.string(),
-        value: z.unknown().optional(),
-      })
-      .transform(({ collection, key, value }) => ({ collection, key, value: fromStoredRow(collection, value) }))
+      .object({ collection: z.enum(DURABLE_COLLECTION_NAMES), key: z.string(), value: z.unknown().optional() })
       .refine(({ collection, value }) => value === undefined || rowValidationError(collection, value) === undefined),
   ),
 })
 
-type Slot = { readonly sequence: number; readonly rows: readonly Change[] }
+type Slot = { readonly sequence: number; readonly changes: readonly Change[] }
 
 /**
  * A journal that can store operator commands even when the disk is full. It falls back to the preallocated file
@@ -54,7 +51,7 @@ export class DiskFullFallbackJournal implements Journal {
     this.#file = join(directory, 'orders.reserve')
     const newest = readSlots(this.#file).sort((a, b) => b.sequence - a.sequence)[0]
     this.#sequence = newest?.sequence ?? 0
-    this.#rows = newest?.rows ?? []
+    this.#rows = newest?.changes ?? []
   }
 
   load(): Snapshot {
@@ -103,12 +100,7 @@ export class DiskFullFallbackJournal implements Journal {
   #write(rows: readonly Change[]): CommitOutcome {
     const context = `Could not write the fallback state file ${this.#file}`
     const sequence = this.#sequence + 1
-    const storedRows = rows.map(({ collection, key, value }) => ({
-      collection: toStoredCollection(collection),
-      key,
-      value: toStoredRow(collection, value),
-    }))
-    const compressed = gzipSync(JSON.stringify({ sequence, rows: storedRows }))
+    const compressed = gzipSync(JSON.stringify({ version: SLOT_VERSION, sequence, changes: rows }))
     if (LENGTH_BYTES + compressed.length > SLOT_BYTES)
       return failure('full', `${context}: the data does not fit in the file.`)
     const slot = Buffer.concat([Buffer.alloc(LENGTH_BYTES), compressed])
@@ -149,7 +141,7 @@ function readSlots(file: string): Slot[] {
     try {
       const slot = readFileSync(file).subarray(position)
       const compressed = slot.subarray(LENGTH_BYTES, LENGTH_BYTES + slot.readUInt32BE())
-      return [slotSchema.parse(JSON.parse(gunzipSync(compressed).toString())) as Slot]
+      return [slotSchema.parse(convertReserveSlot(JSON.parse(gunzipSync(compressed).toString()))) as Slot]
     } catch {
       return []
     }

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { gunzip, gzip } from 'node:zlib'
+import { convertRecording } from '../core/migration/files.ts'
 import type { DecisionKind } from '../core/support/recorded-decision.ts'
 
 export type RecordingKind = DecisionKind | 'message'
@@ -18,6 +19,7 @@ export type Recording = {
 export const MAX_RECORDINGS = 200
 export const MAX_RECORDED_BYTES = 8 * 1024 * 1024
 
+const RECORDING_VERSION = 2
 const FILE_NAME = /^(\d+)-(-?\d+)-(shutdown|action|start|refusal|message)\.jsonl\.gz$/
 /** This much JSON takes about a millisecond to write or to parse. Timers and sockets get a turn after each slice. */
 const SLICE_CHARACTERS = 64 * 1024
@@ -55,7 +57,7 @@ export class RecordingFolder {
 
   /** Writes a recording. Calls must not overlap. */
   async add(kind: RecordingKind, wallMs: number, value: object): Promise<void> {
-    const bytes = await compressLines(value)
+    const bytes = await compressLines({ version: RECORDING_VERSION, ...value })
     if (bytes.length > MAX_RECORDED_BYTES) throw new RangeError('the recording is too large')
     await mkdir(this.#directory, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'EEXIST') throw error
@@ -83,7 +85,8 @@ export class RecordingFolder {
       for (const line of bytes.toString('utf8', start, end).trimEnd().split('\n')) insertLine(root, JSON.parse(line))
       start = end
     }
-    return root
+    const { version: _, ...value } = convertRecording(root) as Record<string, unknown>
+    return value
   }
 
   async #makeRoom(newestFirst: readonly Recording[], neededBytes: number): Promise<void> {

@@ -176,7 +176,7 @@ describe('a failing commit', () => {
 
 test('a commit fails entirely on a full disk, and the next one succeeds once there is space', () => {
   openOrFail(directory).close()
-  const opening = openDatabase(file(), loadBundledMigrations())
+  const opening = openDatabase(file(), { migrations: loadBundledMigrations(), now: () => timestampAt(0) })
   if (!opening.ok) throw new Error(opening.sentence)
   const { database } = opening
   const settings = { file: file(), retentionMs: 1, maxEvents: 10, now: () => timestampAt(0), unreadable: [] }

@@ -16,6 +16,7 @@ import { EntityWriter, encodeRows, type RowWrite, readSnapshot, type UnreadableR
 import { type EventQuery, EventWriter, readEvents, type StoredEvent } from './event-history.ts'
 import { type StoreFailure, type StoreResult, toStoreFailure } from './failure.ts'
 import { SqliteHostDayStore } from './host-days.ts'
+import type { PendingMigration } from './migration/pending.ts'
 import { EventRetention } from './retention.ts'
 import { SqliteJournalTailStore } from './tails/journal-tails.ts'
 import { Writer } from './writer.ts'
@@ -52,6 +53,7 @@ type SqliteStoreOptions = {
   readonly maxEvents: number
   readonly now: () => Instant
   readonly unreadable: readonly UnreadableRow[]
+  readonly pendingMigration?: PendingMigration
   readonly maxAlerts?: number
   readonly onUnreadableAlert?: (row: QuarantinedAlertRow) => void
 }
@@ -83,7 +85,7 @@ export class SqliteStore implements Store {
     this.file = options.file
     this.#now = options.now
     this.#unreadable = options.unreadable
-    this.#writer = new Writer(database, options.file)
+    this.#writer = new Writer(database, options.file, options.pendingMigration)
     this.#entities = new EntityWriter(database)
     this.#events = new EventWriter(database)
     this.#retention = new EventRetention(database, options)
@@ -157,6 +159,7 @@ export class SqliteStore implements Store {
     const context = 'Could not delete old events'
     const writable = this.#writer.checkWritable(context)
     if (!writable.ok) return writable
+    if (this.#writer.pendingMigration !== undefined) return { ok: true, removed: 0, hasMore: false }
     const now = this.#now()
     try {
       const events = this.#retention.prune(now)
@@ -172,7 +175,9 @@ export class SqliteStore implements Store {
   backup(file: string): Promise<BackupOutcome> {
     if (this.#writer.closed)
       return Promise.resolve(failure('closed', 'Could not back up the state: the database is closed.'))
-    return backUpDatabase(this.#database, file)
+    const migration = this.#writer.pendingMigration
+    // SQLite's backup would wait for the transaction of a staged migration.
+    return backUpDatabase(this.#database, file, migration && ((rawFile) => migration.saveOldState(rawFile)))
   }
 
   close(): void {

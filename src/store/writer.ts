@@ -1,7 +1,8 @@
 import { statSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
 import { failure } from '../core/result.ts'
-import { type StoreResult, toStoreFailure } from './failure.ts'
+import { type StoreFailure, type StoreResult, toStoreFailure } from './failure.ts'
+import type { PendingMigration } from './migration/pending.ts'
 
 export type WriteResult<T> = StoreResult<{ value: T }>
 
@@ -21,8 +22,10 @@ export class Writer {
   #walFileId: string | undefined
   #closed = false
   #writing = false
+  #pendingMigration: PendingMigration | undefined
 
-  constructor(database: DatabaseSync, file: string) {
+  constructor(database: DatabaseSync, file: string, pendingMigration?: PendingMigration) {
+    this.#pendingMigration = pendingMigration
     this.database = database
     this.#file = file
     this.#fileId = readFileId(file)
@@ -30,6 +33,11 @@ export class Writer {
 
   get closed(): boolean {
     return this.#closed
+  }
+
+  /** The migration that must reach the disk before anything else can. */
+  get pendingMigration(): PendingMigration | undefined {
+    return this.#pendingMigration
   }
 
   /**
@@ -41,6 +49,9 @@ export class Writer {
     if (this.#writing) throw new Error('State transactions cannot be nested.')
     const writable = this.checkWritable(context)
     if (!writable.ok) return writable
+    const migrated = this.#pendingMigration?.commit()
+    if (migrated?.ok === false) return this.#readWhileStaged(context, work, migrated)
+    this.#pendingMigration = undefined
     this.#writing = true
     try {
       this.database.exec('begin immediate')
@@ -51,10 +62,31 @@ export class Writer {
       return { ok: true, value }
     } catch (error) {
       this.#rollback()
-      if (!(error instanceof Error && 'errcode' in error)) throw error
+      if (!isSqliteError(error)) throw error
       return toStoreFailure(error, context)
     } finally {
       this.#writing = false
+    }
+  }
+
+  /** A transaction that changes nothing succeeds on a full disk, so it also does while a migration waits for room. */
+  #readWhileStaged<T>(context: string, work: () => T, cause: StoreFailure): WriteResult<T> {
+    const { database } = this
+    if (!database.isTransaction) return cause
+    const countChanges = () => database.prepare('select total_changes() as count').get()?.count
+    this.#writing = true
+    try {
+      database.exec('savepoint work')
+      const before = countChanges()
+      const value = work()
+      return countChanges() === before ? { ok: true, value } : cause
+    } catch (error) {
+      if (!isSqliteError(error)) throw error
+      return toStoreFailure(error, context)
+    } finally {
+      this.#writing = false
+      if (database.isTransaction) database.exec('rollback to work; release work')
+      else this.#pendingMigration?.stage()
     }
   }
 
@@ -64,7 +96,7 @@ export class Writer {
    */
   checkWritable(context: string): StoreResult {
     if (this.#closed) return failure('closed', `${context}: the database is closed.`)
-    if (!this.#writing && this.database.isTransaction) this.#rollback()
+    if (!this.#writing && this.#pendingMigration === undefined) this.#rollback()
     const replacedFile = this.#fileId !== readFileId(this.#file) ? this.#file : this.#replacedWalFile()
     if (replacedFile === undefined) return { ok: true }
     return failure('io', `${context}: ${replacedFile} was removed or replaced while in use. Restart the watchdog.`)
@@ -98,6 +130,8 @@ export class Writer {
     }
   }
 }
+
+const isSqliteError = (error: unknown) => error instanceof Error && 'errcode' in error
 
 function readFileId(file: string): string | undefined {
   try {

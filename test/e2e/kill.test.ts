@@ -2,7 +2,6 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
-import { fromStoredState } from '../../src/core/state/stored-names.ts'
 import type { State } from '../../src/core/state/types.ts'
 import { deepTest } from '../support/sampling.ts'
 import type { DaemonProcess } from './site/daemon-process.ts'
@@ -31,7 +30,7 @@ function killMoments(count: number): number[] {
 }
 
 async function stateOf(daemon: DaemonProcess): Promise<State> {
-  return fromStoredState(JSON.parse((await daemon.ask('GET', '/api/v1/export')).text).state) as State
+  return JSON.parse((await daemon.ask('GET', '/api/v1/export')).text).state as State
 }
 
 /** Waits until everything is on and up, and only the count of the outage remains. */

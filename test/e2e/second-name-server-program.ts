@@ -101,12 +101,9 @@ const expectCut = (daemon: DaemonProcess) => daemon.reports('cycle-begun', undef
 const STORIES: Record<string, () => Promise<unknown>> = {
   async denied() {
     const file = join(site.stateDirectory, 'addresses.json')
-    const pushoverKey = 'umadeupkey7q2xk9w4hz5c8v3n6b1r'
-    writeFileSync(file, JSON.stringify({ [pushoverKey]: { addresses: [OTHER], atMs: Date.now() } }))
     const first = await startDnsmasq(FIRST, record(OWN))
     await startDnsmasq(SECOND)
     await startWatching(NAME)
-    assert(!readFileSync(file, 'utf8').includes(pushoverKey), 'a key that version 0.3.0 took for a name is kept')
     assert(await until(() => existsSync(file) && readFileSync(file, 'utf8').includes(OWN), 60_000))
     first.kill('SIGSTOP')
     hang(OWN)

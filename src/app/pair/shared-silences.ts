@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Silence } from '../../core/alert-catalog/types.ts'
+import { isAcceptedRisk } from '../../core/alerts/routing/muting.ts'
 import { isRecord } from '../../core/json.ts'
 import { type RowsByEtcdKey, rowKey } from '../../core/pair/rows.ts'
 import { isInstant } from '../../core/pair/shared-clock.ts'
@@ -15,7 +16,9 @@ const SILENCE_KEY_PREFIX = rowKey('silences', '')
  */
 const END_TIME_TOLERANCE_MS = 1_000
 
-type SharedSilence = Pick<Silence, 'matchers' | 'by' | 'comment'> & { readonly endsAt: Instant }
+type SharedSilence = Pick<Silence, 'matchers' | 'by' | 'comment' | 'isIgnoreRule' | 'risk'> & {
+  readonly endsAt: Instant
+}
 
 /**
  * Replicates the silences in the alert store between instances. `onSilencesChanged` is called whenever replication
@@ -44,22 +47,23 @@ export function createSilenceReplicator(
 }
 
 /** Returns a key derived from the content of a silence, because each instance assigns its own IDs. */
-function computeSilenceKey({ matchers, by, comment }: Omit<SharedSilence, 'endsAt'>): string {
+function computeSilenceKey({ matchers, by, comment, isIgnoreRule, risk }: Omit<SharedSilence, 'endsAt'>): string {
   return (
     SILENCE_KEY_PREFIX +
     createHash('sha256')
-      .update(JSON.stringify([matchers, by, comment]))
+      .update(JSON.stringify([matchers, by, comment, isIgnoreRule, risk]))
       .digest('hex')
       .slice(0, 16)
   )
 }
 
-function toSharedSilence({ matchers, by, comment, endsMs }: Silence): SharedSilence {
-  return { matchers, by, comment, endsAt: { wallMs: endsMs, bootId: '', monoMs: 0 } }
+function toSharedSilence({ matchers, by, comment, isIgnoreRule, risk, endsMs }: Silence): SharedSilence {
+  return { matchers, by, comment, isIgnoreRule, risk, endsAt: { wallMs: endsMs, bootId: '', monoMs: 0 } }
 }
 
 function isSharedSilence(row: unknown): row is SharedSilence {
   if (!isRecord(row) || !Array.isArray(row.matchers) || !isInstant(row.endsAt)) return false
+  if (row.risk !== undefined && !isAcceptedRisk(row.risk)) return false
   return [...row.matchers, row.by, row.comment].every((text) => typeof text === 'string')
 }
 
@@ -75,8 +79,16 @@ function replaceSilences(rows: AlertRows, desiredRows: RowsByEtcdKey, nowMs: num
     rows.updateSilence({ ...silence, endsMs: Math.round(endsMs ?? nowMs) })
     hasChanged = true
   }
-  for (const { matchers, by, comment, endsAt } of missing.values()) {
-    rows.insertSilence({ matchers, by, comment, startsMs: nowMs, endsMs: Math.round(endsAt.wallMs) })
+  for (const { matchers, by, comment, isIgnoreRule, risk, endsAt } of missing.values()) {
+    rows.insertSilence({
+      matchers,
+      by,
+      comment,
+      isIgnoreRule,
+      risk,
+      startsMs: nowMs,
+      endsMs: Math.round(endsAt.wallMs),
+    })
   }
   return hasChanged || missing.size > 0
 }

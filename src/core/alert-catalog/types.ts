@@ -106,6 +106,18 @@ export type Silence = {
   readonly endsMs: number
   readonly by: string
   readonly comment: string
+  /** Set for an ignore rule, which has no end, and does not let an update pass its alert. */
+  readonly isIgnoreRule?: true
+  /** The risk that an ignore rule accepts. Such a rule has no matchers. */
+  readonly risk?: AcceptedRisk
+}
+
+/** `alerts` has the labels of the alerts that report the risk. */
+export type AcceptedRisk = {
+  readonly id: string
+  readonly severity: 'info' | 'warning' | 'critical'
+  readonly subjects: readonly string[]
+  readonly alerts: readonly Labels[]
 }
 
 /** The kinds of change to an incident that trigger a notification. */

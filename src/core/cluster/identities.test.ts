@@ -8,7 +8,6 @@ import {
 } from '../../../test/support/core/cluster/lab.ts'
 import type { Labels } from '../alert-catalog/types.ts'
 import { listChangedRules } from '../alerts/routing/ignoring.ts'
-import { IGNORE_MARK } from '../alerts/routing/muting.ts'
 import { addMs, DAY_MS } from '../time.ts'
 import { createIdentities, type Identities, listFormerHosts, updateIdentities } from './identities.ts'
 import { buildClusterModel } from './model.ts'
@@ -119,10 +118,11 @@ describe.each([
   })
 
   it('a copy that replaces its original gets only the rules that are older than the copy', () => {
-    const matchers = [IGNORE_MARK, 'alertname="PveGuestDown"', 'guest="qemu/107"']
+    const matchers = ['alertname="PveGuestDown"', 'guest="qemu/107"']
     const { subjectChanges } = play(days([107], [107, 900], [107, 900], [900]))
     const rules = [0.5, 1.5].map((day) => ({
       ...{ id: 1, startsMs: NOW.wallMs + day * DAY_MS, endsMs: Number.MAX_SAFE_INTEGER, by: 'anna', comment: '' },
+      isIgnoreRule: true as const,
       matchers: [...matchers, `cluster="${subjectChanges[0]?.from.cluster}"`],
     }))
     const moved = listChangedRules(rules, subjectChanges).map(({ matchers }) => matchers)

@@ -1,9 +1,8 @@
-import { toStoredState } from '../state/stored-names.ts'
 import type { State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
 
 export const SNAPSHOT_FORMAT_NAME = 'proxmox-watchdog-situation'
-export const SNAPSHOT_FORMAT_VERSION = 1
+export const SNAPSHOT_FORMAT_VERSION = 2
 
 /**
  * A snapshot of everything that a decision depends on. `state export` writes it and `plan FILE` reads it, so an
@@ -20,10 +19,7 @@ export function createStateSnapshot(state: State, at: Instant): StateSnapshot {
   return { format: SNAPSHOT_FORMAT_NAME, version: SNAPSHOT_FORMAT_VERSION, at, state }
 }
 
-/**
- * Returns a snapshot in the format that `state export` writes. The state is converted to the field names used in
- * storage, so that every version can read it. Applications are left out, because a path’s query may hold a secret.
- */
-export function toExportedSnapshot(state: State, at: Instant): object {
-  return { ...createStateSnapshot(state, at), state: toStoredState({ ...state, guestApplications: {} }) }
+/** Returns the snapshot that `state export` writes. Applications are left out, because a path’s query may hold a secret. */
+export function toExportedSnapshot(state: State, at: Instant): StateSnapshot {
+  return createStateSnapshot({ ...state, guestApplications: {} }, at)
 }

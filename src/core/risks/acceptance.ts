@@ -1,7 +1,6 @@
 import { compareSeverity } from '../alert-catalog/severity.ts'
-import type { Silence } from '../alert-catalog/types.ts'
+import type { AcceptedRisk, Silence } from '../alert-catalog/types.ts'
 import { createIgnoreFilter, NEVER_MS } from '../alerts/routing/ignoring.ts'
-import { type AcceptedRisk, IGNORE_MARK, parseAcceptedRisk } from '../alerts/routing/muting.ts'
 import { failure } from '../result.ts'
 import { getRiskId, groupRisks, type Risk } from '../risk-catalog/risk.ts'
 
@@ -12,8 +11,8 @@ import { getRiskId, groupRisks, type Risk } from '../risk-catalog/risk.ts'
  * to concern another subject.
  */
 export function markAccepted(risks: readonly Risk[], silences: readonly Silence[]): Risk[] {
-  const accepted = silences.flatMap((silence) => parseAcceptedRisk(silence) ?? [])
-  const isIgnored = createIgnoreFilter(silences.filter((silence) => parseAcceptedRisk(silence) === undefined))
+  const accepted = silences.flatMap(({ risk }) => risk ?? [])
+  const isIgnored = createIgnoreFilter(silences.filter(({ risk }) => risk === undefined))
   return risks.map((risk) => {
     const { subjects, alerts = [] } = risk
     const rules = accepted.filter((rule) => rule.id === getRiskId(risk) && compareSeverity(rule, risk) <= 0)
@@ -36,5 +35,5 @@ export function buildAcceptance(id: string, risks: readonly Risk[], silences: re
   if (risk === undefined) return failure('already-ignored', `Risk ${id} has already been accepted.`)
   const alerts = open.flatMap((each) => each.alerts ?? [])
   const accepted: AcceptedRisk = { id: getRiskId(risk), severity: risk.severity, subjects: risk.subjects, alerts }
-  return { ok: true, risk, rule: { matchers: [IGNORE_MARK, JSON.stringify(accepted)], endsMs: NEVER_MS } } as const
+  return { ok: true, risk, rule: { matchers: [], isIgnoreRule: true, risk: accepted, endsMs: NEVER_MS } } as const
 }

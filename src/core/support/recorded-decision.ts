@@ -4,11 +4,11 @@ import type { Event, Input, State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
 
 export const SUPPORT_FORMAT_NAME = 'proxmox-watchdog-support'
-export const SUPPORT_FORMAT_VERSION = 1
+export const SUPPORT_FORMAT_VERSION = 2
 
 /**
  * Each kind has its own share of the recording, so that the many starts after a failure do not displace its shutdowns and
- * cuts. `action` stands for cuts and resets. Version 0.4.0 used it for shutdowns and starts too.
+ * cuts. `action` stands for cuts and resets.
  */
 export const ACTION_KINDS = ['shutdown', 'action', 'start'] as const
 export type DecisionKind = (typeof ACTION_KINDS)[number] | 'refusal'

@@ -12,7 +12,7 @@ import type {
 } from '../../api/alerts.ts'
 import type { Delivery, Incident, Silence } from '../../core/alert-catalog/types.ts'
 import { describeIgnoreRule, findIgnorableSubject } from '../../core/alerts/routing/ignoring.ts'
-import { isIgnoreRule, parseAcceptedRisk } from '../../core/alerts/routing/muting.ts'
+import { isIgnoreRule } from '../../core/alerts/routing/muting.ts'
 import type { Instant } from '../../core/time.ts'
 import {
   type AlertingStatus,
@@ -80,7 +80,7 @@ export function toSilenceList(all: readonly Silence[], now: Instant) {
   const silences = all.filter((silence) => !isIgnoreRule(silence)).map((silence) => toSilenceResponse(silence, now))
   const ignored = all.filter(isIgnoreRule).map((rule): IgnoreRule => {
     const { id, startsMs, by, comment } = rule
-    const risk = parseAcceptedRisk(rule)?.id
+    const risk = rule.risk?.id
     return { id, what: describeIgnoreRule(rule), risk, started: pastTimeFromWallMs(startsMs, now), by, comment }
   })
   return { silences, ...(ignored.length > 0 && { ignored }) }

@@ -82,23 +82,3 @@ function extractUrlSecrets(address: string): string[] {
   const query = /\?([^#]*)/.exec(address)?.[1] ?? ''
   return [...login.split(':'), ...query.split('&').map((pair) => pair.replace(/^[^=]*=/, ''))]
 }
-
-/**
- * Matches the device IDs used until version 0.1, such as `command ["/usr/local/bin/outlet","--password","hunter2"]`.
- * Truncated IDs are matched by `TRUNCATED_COMMAND_ID`, which also consumes the rest of the text.
- */
-const LEGACY_COMMAND_ID = /command (\["(?:[^"\\]|\\.)*"(?:,"(?:[^"\\]|\\.)*")*\])/g
-const TRUNCATED_COMMAND_ID = /command \[(?:\\*"|&quot;|&#34;)[\s\S]*$/
-const FENCE_DEVICE_ID = /\bfence_\w+(?: \w+=\S+)*/g
-
-/**
- * Replaces legacy device IDs in `text` with the current format. Earlier versions wrote IDs that may contain secrets.
- */
-export function redactLegacyDeviceIds(text: string): string {
-  return text
-    .replace(LEGACY_COMMAND_ID, (_, argv: string) => computeCommandId(JSON.parse(argv)))
-    .replace(TRUNCATED_COMMAND_ID, 'a command')
-    .replace(FENCE_DEVICE_ID, (id) =>
-      /[@?]/.test(id) ? id.replace(/=(\S+)/g, (_, value: string) => `=${addressWithoutSecrets(value)}`) : id,
-    )
-}

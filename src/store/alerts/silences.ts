@@ -1,10 +1,12 @@
 import type { SQLInputValue } from 'node:sqlite'
 import type { Silence } from '../../core/alert-catalog/types.ts'
+import { isAcceptedRisk } from '../../core/alerts/routing/muting.ts'
+import { parseJsonObject } from '../../core/json.ts'
 import type { AlertRows, WithoutId } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
-import { type DecodeFailure, insertStatement, parseJsonColumn, type Row, updateStatement } from './sql.ts'
+import { type DecodeFailure, insertStatement, parseJsonColumn, type Row, toSqlBoolean, updateStatement } from './sql.ts'
 
-const COLUMNS = ['matchers', 'starts_ms', 'ends_ms', 'made_by', 'comment']
+const COLUMNS = ['matchers', 'starts_ms', 'ends_ms', 'made_by', 'comment', 'is_ignore_rule', 'risk']
 const INSERT = insertStatement('silence', COLUMNS)
 const UPDATE = updateStatement('silence', COLUMNS)
 
@@ -23,13 +25,17 @@ export function createSilenceAccessors(sql: AlertSql): Pick<AlertRows, 'silences
 }
 
 function toColumnValues(silence: WithoutId<Silence>): SQLInputValue[] {
-  return [JSON.stringify(silence.matchers), silence.startsMs, silence.endsMs, silence.by, silence.comment]
+  const { matchers, startsMs, endsMs, by, comment, isIgnoreRule = false, risk } = silence
+  const riskJson = risk === undefined ? null : JSON.stringify(risk)
+  return [JSON.stringify(matchers), startsMs, endsMs, by, comment, toSqlBoolean(isIgnoreRule), riskJson]
 }
 
 function decodeSilence(row: Row): Silence | DecodeFailure {
   const matchers = parseJsonColumn(row.matchers)
   if ('unreadable' in matchers) return matchers
   if (!isStringArray(matchers.value)) return { unreadable: 'matchers' }
+  const risk = row.risk === null ? undefined : parseJsonObject(String(row.risk))
+  if (row.risk !== null && !isAcceptedRisk(risk)) return { unreadable: 'risk' }
   return {
     id: row.id as number,
     matchers: matchers.value,
@@ -37,6 +43,8 @@ function decodeSilence(row: Row): Silence | DecodeFailure {
     endsMs: row.ends_ms as number,
     by: row.made_by as string,
     comment: row.comment as string,
+    ...(row.is_ignore_rule === 1 && { isIgnoreRule: true }),
+    ...(isAcceptedRisk(risk) && { risk }),
   }
 }
 

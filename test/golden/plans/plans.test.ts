@@ -7,7 +7,6 @@ import { createPainter } from '../../../src/cli/text/paint.ts'
 import { previewNextDecision } from '../../../src/core/plan/plan.ts'
 import { createStateSnapshot, toExportedSnapshot } from '../../../src/core/plan/snapshot.ts'
 import { EMPTY_SNAPSHOT } from '../../../src/core/state/initial.ts'
-import { toStoredState } from '../../../src/core/state/stored-names.ts'
 import { NOON, SITUATIONS } from './situations.ts'
 
 const here = (name: string) => fileURLToPath(new URL(name, import.meta.url))
@@ -29,7 +28,7 @@ describe('plans', () => {
       // The policy may have gained keys since the file was written, as can happen with users' exported files.
       expect(built.state.policy).toMatchObject(stored.state.policy)
       // The state may have gained collections too. Those that the file lacks are empty.
-      const filled = { ...stored, state: { ...toStoredState(EMPTY_SNAPSHOT), ...stored.state } }
+      const filled = { ...stored, state: { ...EMPTY_SNAPSHOT, ...stored.state } }
       expect({ ...built, state: { ...built.state, policy: stored.state.policy } }).toEqual(filled)
       const parsed = parseStateSnapshot(JSON.parse(readFileSync(file, 'utf8')))
       if (!parsed.ok) throw new TypeError(parsed.messages.join('; '))

@@ -8,7 +8,6 @@ import {
   findIgnorableSubject,
   listChangedRules,
 } from './ignoring.ts'
-import { parseMatcherList } from './routing.ts'
 
 const labelsOf = (alertname: string, subject: string, more: Labels = {}): Labels => ({
   ...{ alertname, severity: 'warning', source: 'proxmox-watchdog' },
@@ -69,10 +68,9 @@ test.each([
   expect(alerts.map(createIgnoreFilter([ignore(labelsOf(name, subject))]))).toEqual([true, false])
 })
 
-test('a version that knows only silences cannot parse a rule, so it lets no update pass the alert', () => {
+test('a rule matches a subject with quotes and backslashes', () => {
   const labels = labelsOf('PveStorageFull', 'home/a"b\\c')
   expect(createIgnoreFilter([ignore(labels)])(labels)).toBe(true)
-  expect(parseMatcherList(ignore(labels).matchers)).toBeUndefined()
 })
 
 test('an application stays ignored when its guest is restored under another ID', () => {

@@ -5,7 +5,7 @@ import type { SubjectChange } from '../../cluster/identities.ts'
 import { formatShortList } from '../../format.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'
 import { matchesAll, parseMatcher } from './matchers.ts'
-import { IGNORE_MARK, isIgnoreRule, parseAcceptedRisk, parseSilence, parseSilences } from './muting.ts'
+import { isIgnoreRule, parseSilence, parseSilences } from './muting.ts'
 
 /** These alerts mean that guests are stopping or that the watchdog is blind, which is never a matter of taste. */
 const NEVER_IGNORED: AlertNames = [
@@ -56,7 +56,7 @@ export function findIgnorableSubject({ labels, source }: Alert): string | undefi
 export function buildIgnoreRule(
   alert: Alert | undefined,
   silences: readonly Silence[],
-): Result<{ rule: Pick<Silence, 'matchers' | 'endsMs'> }, CodedFailure> {
+): Result<{ rule: Pick<Silence, 'matchers' | 'endsMs' | 'isIgnoreRule'> }, CodedFailure> {
   if (alert === undefined) return failure('unknown-alert', 'There is no alert with that ID.')
   const { alertname = '', severity: _severity, source: _source, ...subject }: Record<string, string> = alert.labels
   if (findIgnorableSubject(alert) === undefined)
@@ -64,7 +64,7 @@ export function buildIgnoreRule(
   // A guest stays ignored when it migrates, and ignoring a node or a cluster does not ignore its guests.
   if (subject.guest !== undefined) delete subject.node
   else if (String(CHECK_ALERTS.get(alertname)?.subjectKind).startsWith('guest')) subject.guest = ''
-  const rule = { matchers: toRuleMatchers({ alertname, ...subject }), endsMs: NEVER_MS }
+  const rule = { matchers: toRuleMatchers({ alertname, ...subject }), endsMs: NEVER_MS, isIgnoreRule: true } as const
   const same = silences.find((silence) => createIgnoreFilter([silence])(alert.labels))
   return same === undefined
     ? { ok: true, rule }
@@ -73,7 +73,7 @@ export function buildIgnoreRule(
 
 function toRuleMatchers(labels: Labels): readonly string[] {
   const quote = (value: string) => `"${value.replaceAll(/["\\]/g, '\\$&')}"`
-  return [IGNORE_MARK, ...Object.entries(labels).map(([name, value]) => `${name}=${quote(value)}`)]
+  return Object.entries(labels).map(([name, value]) => `${name}=${quote(value)}`)
 }
 
 /** Returns the labels that an ignore rule matches. */
@@ -100,8 +100,7 @@ export function listChangedRules(silences: readonly Silence[], changes: readonly
 }
 
 /** Describes what is ignored, such as `PveGuestDown for cluster home, guest qemu/104`. */
-export function describeIgnoreRule({ matchers }: Pick<Silence, 'matchers'>): string {
-  const risk = parseAcceptedRisk({ matchers })
+export function describeIgnoreRule({ matchers, risk }: Pick<Silence, 'matchers' | 'risk'>): string {
   if (risk !== undefined)
     return `Risk ${risk.id}${risk.subjects.length === 0 ? '' : ` for ${formatShortList(risk.subjects)}`}`
   const [name, ...subject] = matchers.map(parseMatcher).flatMap((parsed) => (parsed.ok ? parsed.matcher : []))

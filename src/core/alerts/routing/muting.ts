@@ -1,8 +1,14 @@
 import type { AlertNames, BuiltInAlertName } from '../../alert-catalog/names.ts'
-import type { AlertEventKind, AlertSeverity, Incident, Labels, Silence } from '../../alert-catalog/types.ts'
+import type {
+  AcceptedRisk,
+  AlertEventKind,
+  AlertSeverity,
+  Incident,
+  Labels,
+  Silence,
+} from '../../alert-catalog/types.ts'
 import { formatCount, formatShortList, stripFinalPeriod } from '../../format.ts'
-import { parseJsonObject } from '../../json.ts'
-import type { Risk } from '../../risk-catalog/risk.ts'
+import { isRecord } from '../../json.ts'
 import { getAlertSummary, type IncidentChange, type NewIncident } from '../incidents/incident.ts'
 import type { InhibitionPolicy } from '../policy.ts'
 import { getMatchLabels, type Matcher, matchesAll } from './matchers.ts'
@@ -28,21 +34,11 @@ export const DEAD_HOST_INHIBITIONS: readonly InhibitionPolicy[] = [
   { ...DEAD_HOST_RULE_BASE, target: ['alertname=~"Pve.*"', `alertname!=${NODE_OFFLINE}`], unlessSilenced: true },
 ]
 
-/**
- * The first entry in the matchers of an ignore rule, which is a silence without an end. It is not a valid matcher, so an
- * older version keeps and replicates the rule, but neither mutes the alert nor lets an update pass it.
- */
-export const IGNORE_MARK = 'ignored'
+export const isIgnoreRule = (silence: Silence) => silence.isIgnoreRule === true
 
-export const isIgnoreRule = ({ matchers }: Silence) => matchers[0] === IGNORE_MARK
-
-/** An accepted risk is stored as an ignore rule, with this object as JSON in place of the matchers. */
-export type AcceptedRisk = Required<Pick<Risk, 'severity' | 'subjects' | 'alerts'>> & { readonly id: string }
-
-export function parseAcceptedRisk({ matchers: [mark, json] }: Pick<Silence, 'matchers'>): AcceptedRisk | undefined {
-  const value = mark === IGNORE_MARK && json?.startsWith('{') ? parseJsonObject(json) : undefined
-  const isValid = Array.isArray(value?.subjects) && Array.isArray(value.alerts)
-  return isValid ? (value as AcceptedRisk) : undefined
+/** Checks a stored risk for the lists that its readers walk. */
+export function isAcceptedRisk(value: unknown): value is AcceptedRisk {
+  return isRecord(value) && Array.isArray(value.subjects) && Array.isArray(value.alerts)
 }
 
 /** The reason why notifications for an incident are suppressed. */
@@ -129,7 +125,7 @@ export type ParsedSilence = { readonly silence: Silence; readonly matchers: read
 
 /** Parses a silence. Returns undefined if its matchers are invalid, so that it silences nothing. */
 export function parseSilence(silence: Silence): ParsedSilence | undefined {
-  const matchers = parseMatcherList(silence.matchers.slice(isIgnoreRule(silence) ? 1 : 0))
+  const matchers = parseMatcherList(silence.matchers)
   return matchers === undefined || matchers.length === 0 ? undefined : { silence, matchers }
 }
 
@@ -138,7 +134,7 @@ export function parseSilences(silences: readonly Silence[]): ParsedSilence[] {
   const toMatchers = (labels: Labels) =>
     Object.entries(labels).map(([label, value]): Matcher => ({ label, op: '=', value }))
   return silences.flatMap((silence) => {
-    const alerts = parseAcceptedRisk(silence)?.alerts
+    const alerts = silence.risk?.alerts
     return alerts?.map((labels) => ({ silence, matchers: toMatchers(labels) })) ?? parseSilence(silence) ?? []
   })
 }

@@ -1,35 +1,14 @@
 import { readFileSync, writeFileSync } from 'node:fs'
-import { DatabaseSync } from 'node:sqlite'
-import { gunzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
-import { createStoreTempDirectory, removeDirectory, timestampAt } from '../../test/support/store/samples.ts'
-import { fromStoredCollection, fromStoredRow, fromStoredState } from '../core/state/stored-names.ts'
-import { type Change, DURABLE_COLLECTION_NAMES } from '../core/state/types.ts'
-import { openOffline } from './offline.ts'
-import { openStore } from './open.ts'
-import { stateFilePath } from './state-directory.ts'
+import { listReleasedStates, query, unpackReleasedState } from '../../../test/support/store/released-states.ts'
+import { timestampAt } from '../../../test/support/store/samples.ts'
+import { convertRow } from '../../core/migration/state.ts'
+import { DURABLE_COLLECTION_NAMES } from '../../core/state/types.ts'
+import { openOffline } from '../offline.ts'
+import { openStore } from '../open.ts'
 
 const ALL = { limit: 1_000 }
 const NODES = ['pve1', 'pve2', 'pve3', 'pve4'].map((node) => ({ cluster: 'main', node }))
-
-function query(file: string, sql: string) {
-  const database = new DatabaseSync(file)
-  try {
-    return database.prepare(sql).all()
-  } finally {
-    database.close()
-  }
-}
-
-/** Unpacks a fixture into a new state directory. */
-function copyOf(name: string, folder: string) {
-  const directory = createStoreTempDirectory()
-  onTestFinished(() => removeDirectory(directory))
-  const file = stateFilePath(directory)
-  const fixture = new URL(`../../test/fixtures/state/${folder}/state-${name}.db.gz`, import.meta.url)
-  writeFileSync(file, gunzipSync(readFileSync(fixture)))
-  return { directory, file }
-}
 
 function open(directory: string) {
   const opening = openStore({ directory, now: () => timestampAt(0) })
@@ -40,7 +19,7 @@ function open(directory: string) {
 
 /** Opens a copy of a fixture. `isCommitted` holds the core's rows as the released version wrote them. */
 function openReleased(name: string) {
-  const { directory, file } = copyOf(name, 'schema-3')
+  const { directory, file } = unpackReleasedState('schema-3', name)
   const isCommitted = query(file, 'select collection, key, value from entity')
   return { ...open(directory), isCommitted }
 }
@@ -56,13 +35,13 @@ test.each([
   ['power-failure', { entities: 27, events: 232, incidents: 24, timeline: 111, deliveries: 42, reboots: 1 }],
 ])('the state "%s" of schema 3 opens without quarantining any row', (name, counts) => {
   const { store, found, isCommitted } = openReleased(name)
-  expect(found).toEqual({ created: false, unreadable: [] })
+  expect(found).toEqual({ created: false, isOld: true, unreadable: [] })
 
   const snapshot = store.load()
   expect(isCommitted).toHaveLength(counts.entities)
   for (const { collection, key, value } of isCommitted) {
-    const name = fromStoredCollection(String(collection))
-    expect(snapshot).toHaveProperty([name, String(key)], fromStoredRow(name, JSON.parse(String(value))))
+    const converted = convertRow(String(collection), JSON.parse(String(value)))
+    expect(snapshot).toHaveProperty([converted.collection, String(key)], converted.value)
   }
   expect(store.events(ALL)).toHaveProperty('events.length', counts.events)
   expect(NODES.map((node) => store.journalTails.getObservation(node))).toMatchObject(NODES)
@@ -120,24 +99,24 @@ test.each([
 ])(
   'the state "%s" of 3772619 has its disarm deadlines and reset budgets moved into the journal',
   (name, nodes, vms) => {
-    const { directory, file } = copyOf(name, 'schema-3-3772619')
+    const { directory, file } = unpackReleasedState('schema-3-3772619', name)
     const [disarms, guestRecords] = [keptIn(file, 'node-watchdog'), keptIn(file, 'guest')]
     expect([Object.keys(disarms), Object.keys(guestRecords)]).toEqual([nodes, vms])
-    const otherKept = query(file, "select * from kept where kind not in ('guest', 'node-watchdog')")
-    const entities = query(file, 'select * from entity')
+    const otherKept = query(file, "select kind, key from kept where kind not in ('guest', 'node-watchdog')")
 
     const { store, found } = open(directory)
-    expect(found).toEqual({ created: false, unreadable: [] })
+    expect(found).toEqual({ created: false, isOld: true, unreadable: [] })
     const snapshot = store.load()
-    expect([snapshot.disarms, snapshot.guestRecords]).toEqual([fromStoredState({ disarms }).disarms, guestRecords])
+    for (const [collection, rows] of Object.entries({ disarms, guestRecords }))
+      for (const [key, row] of Object.entries(rows))
+        expect(snapshot).toHaveProperty([collection, key], convertRow(collection, row).value)
     store.close()
-    expect(query(file, 'select * from kept')).toEqual(otherKept)
-    expect(query(file, "select * from entity where collection not in ('disarms', 'guestRecords')")).toEqual(entities)
+    expect(query(file, 'select kind, key from kept')).toEqual(otherKept)
   },
 )
 
 test('a kill at any point of the migration loses neither the deadline nor the budget', () => {
-  const { directory, file } = copyOf('disarmed', 'schema-3-3772619')
+  const { directory, file } = unpackReleasedState('schema-3-3772619', 'disarmed')
   const migrated = open(directory).store.load()
   expect(migrated.disarms['main/pve1']?.rearmAt).toBeDefined()
   expect(migrated.guestRecords['main/qemu/102']?.resets).toHaveLength(1)
@@ -145,54 +124,54 @@ test('a kill at any point of the migration loses neither the deadline nor the bu
   const [database, log] = [readFileSync(file), readFileSync(`${file}-wal`)]
   const versions = new Set<unknown>()
   for (let length = log.length; length > 0; length -= 4_096) {
-    const killed = copyOf('disarmed', 'schema-3-3772619')
+    const killed = unpackReleasedState('schema-3-3772619', 'disarmed')
     writeFileSync(killed.file, database)
     writeFileSync(`${killed.file}-wal`, log.subarray(0, length))
     versions.add(query(killed.file, 'pragma user_version')[0]?.user_version)
     expect(open(killed.directory).store.load()).toEqual(migrated)
   }
-  expect(versions).toContain(3)
-  expect(versions).toContain(4)
+  expect(versions).toEqual(new Set([3, 5]))
 })
 
 test('a state of 3772619 can be read offline before a start has migrated it', () => {
-  const opening = openOffline(copyOf('cycling', 'schema-3-3772619').directory)
+  const opening = openOffline(unpackReleasedState('schema-3-3772619', 'cycling').directory)
   if (!opening.ok) throw new Error(opening.sentence)
   onTestFinished(() => opening.state.close())
   expect(opening.state.load()).toMatchObject({ snapshot: { operations: { 'plan-3': { target: 'pve3' } } } })
 })
 
-const MOMENTS_OF_80BE8B0 = ['updating', 'drained', 'timer-test', 'proving', 'cycling', 'problems', 'power-failure']
+const TABLES = ['event', 'incident', 'timeline', 'delivery', 'silence', 'judged_reboot', 'message', 'inbox']
+const countRows = (file: string, ...tables: string[]) =>
+  tables.reduce((sum, table) => sum + Number(query(file, `select count(*) as rows from ${table}`)[0]?.rows), 0)
 
-test.each(MOMENTS_OF_80BE8B0)('the state "%s" of 80be8b0 opens with every row', (name) => {
-  const { directory, file } = copyOf(name, 'schema-4-80be8b0')
-  const rowCount = query(file, 'select key from entity').length
+test.each(listReleasedStates())('%s/%s opens with every row, and reads the same offline', (folder, moment) => {
+  const { directory, file } = unpackReleasedState(folder, moment)
+  const countAll = () => [countRows(file, 'entity', 'kept'), ...TABLES.map((table) => countRows(file, table))]
+  const before = countAll()
+  const offline = openOffline(directory)
+  if (!offline.ok) throw new Error(offline.sentence)
+  const [offlineState, offlineEvents] = [offline.state.load(), offline.state.events(ALL)]
+  offline.state.close()
+
   const { store, found } = open(directory)
-  expect(found).toEqual({ created: false, unreadable: [] })
+  expect(found).toEqual({ created: false, isOld: true, unreadable: [] })
   const snapshot = store.load()
-  expect(DURABLE_COLLECTION_NAMES.flatMap((collection) => Object.keys(snapshot[collection]))).toHaveLength(rowCount)
-})
-
-test.each([
-  ...MOMENTS_OF_80BE8B0.map((name) => ['schema-4-80be8b0', name]),
-  ['schema-3', 'cycling'],
-  ['schema-3', 'power-failure'],
-  ['schema-3-3772619', 'cycling'],
-  ['schema-3-3772619', 'updating'],
-  ['schema-3-3772619', 'power-failure'],
-  ['schema-3-3772619', 'disarmed'],
-])('the rows of %s/%s are written back exactly as the release wrote them', (folder, name) => {
-  const released = open(copyOf(name, folder).directory).store
-  const snapshot = released.load()
-  released.close()
-  const changes = DURABLE_COLLECTION_NAMES.flatMap((collection) =>
-    Object.entries(snapshot[collection]).map(([key, value]) => ({ collection, key, value }) as Change),
-  )
-  const directory = createStoreTempDirectory()
-  onTestFinished(() => removeDirectory(directory))
-  const { store } = open(directory)
-  expect(store.commit(changes, [])).toEqual({ ok: true })
+  // Schema 3 had these two collections in another table, which is not read offline.
+  const moved = folder.startsWith('schema-3') && { disarms: {}, guestRecords: {} }
+  expect(offlineState).toEqual({ ok: true, snapshot: { ...snapshot, ...moved } })
+  const identify = ({ id, code, operation }) => [id, code, operation]
+  expect(offlineEvents.events.map(identify)).toEqual(store.events(ALL).events.map(identify))
+  // Alert rows are only quarantined when a transaction reads them.
+  const read = store.alerts.transact((rows) => [
+    store.alerts.listIncidents(ALL),
+    rows.silences(0),
+    rows.inbox(ALL.limit),
+  ])
+  expect(read.ok).toBe(true)
   store.close()
-  const sql = 'select collection, key, value from entity order by collection, key'
-  expect(query(store.file, sql)).toEqual(query(released.file, sql))
+  expect(countAll()).toEqual(before)
+  expect(DURABLE_COLLECTION_NAMES.flatMap((name) => Object.keys(snapshot[name]))).toHaveLength(
+    countRows(file, 'entity'),
+  )
+  expect(countRows(file, 'quarantine')).toBe(0)
 })

@@ -1,0 +1,30 @@
+import { isRecord } from '../../json.ts'
+import { upgradeAlertRow } from '../alerts.ts'
+
+/** Each function takes a row in any older shape, under today's names. It may throw if the row is malformed. */
+const UPGRADES: ReadonlyMap<string, (row: never) => object> = new Map(Object.entries({ alerts: upgradeAlertRow }))
+
+/** Brings a row into today's shape. A malformed row is returned as it is, so that its reader can set it aside. */
+export function upgradeRow(collection: string, row: unknown): unknown {
+  const upgrade = UPGRADES.get(collection)
+  if (upgrade === undefined || !isRecord(row)) return row
+  try {
+    return upgrade(row as never)
+  } catch {
+    return row
+  }
+}
+
+/** Brings the input of a recorded decision into today's shape. */
+export function upgradeInput(input: unknown): unknown {
+  if (!isRecord(input)) return input
+  if (input.kind === 'service-changes') return { ...input, changes: upgradeChanges(input.changes) }
+  return input.kind === 'pair' && input.rows !== undefined ? { ...input, rows: upgradeChanges(input.rows) } : input
+}
+
+function upgradeChanges(changes: unknown): unknown {
+  if (!Array.isArray(changes)) return changes
+  return changes.map((change) =>
+    isRecord(change) ? { ...change, value: upgradeRow(String(change.collection), change.value) } : change,
+  )
+}

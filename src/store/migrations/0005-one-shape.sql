@@ -1,0 +1,6 @@
+-- Stores everything under the names that the code uses. src/store/migration/schema-5.ts then converts the rows.
+alter table event rename column intent to operation;
+
+alter table silence add column is_ignore_rule integer not null default 0;
+-- The JSON of the risk that an ignore rule accepts.
+alter table silence add column risk text;
