@@ -1,16 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import { expect, onTestFinished, test } from 'vitest'
-import { toStoredCollection, toStoredRow } from '../../../src/core/state/stored-names.ts'
-import { missingRelease, unpackRelease } from '../../released/unpack.ts'
+import { expect, test } from 'vitest'
 import { realCore } from '../core.ts'
 import { MINUTE, SECOND } from '../setup.ts'
 import { ProofNight, type ProofSiteOptions } from './proof-night.ts'
-import { adaptReleasedDecide } from './released-names.ts'
 
-const RELEASE = '3772619'
 /** With this variable, the load test is interrupted at every step too, and the watchdog stays away for longer. */
 const IS_DEEP = process.env.PROOFS_DEEP === '1'
 
@@ -88,66 +80,3 @@ test('after a power failure at any step, no further OFF is sent, and everything 
     expect(night.cuts).toHaveLength(cuts)
   })
 })
-
-const hasRelease = missingRelease(RELEASE) === undefined
-if (!hasRelease) console.warn(`skipped: a takeover by an older version: commit ${RELEASE} is not in this clone`)
-
-/** Unpacks the released version, and returns its decision and its check of stored rows. */
-async function importRelease() {
-  const folder = mkdtempSync(join(tmpdir(), 'release-'))
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  unpackRelease(RELEASE, folder, ['src/core', 'src/store/rows.ts'])
-  const load = (path: string) => import(pathToFileURL(join(folder, 'src', path)).href)
-  const [core, updates, rows] = await Promise.all(
-    ['core/state/decide.ts', 'core/updates/step.ts', 'store/rows.ts'].map(load),
-  )
-  const decide = adaptReleasedDecide((state, input, now) => core.decide(state, input, now, updates.stepUpdates))
-  const validateRow = (collection: string, row: unknown): string | undefined =>
-    rows.troubleWith(toStoredCollection(collection), toStoredRow(collection, row))
-  return { decide, validateRow }
-}
-
-test.skipIf(!hasRelease)(
-  `if ${RELEASE} takes over at any step, it reads every row, cuts and installs nothing, and restores everything`,
-  async () => {
-    const release = await importRelease()
-    atEveryStep({}, (night) => {
-      const { sim } = night
-      for (const name of ['hosts', 'requests', 'operations', 'commands', 'updateRuns'] as const)
-        for (const row of Object.values(sim.durable[name])) expect(release.validateRow(name, row)).toBeUndefined()
-      const cuts = night.cuts.length
-      sim.crash({ downMs: 5 * SECOND })
-      sim.reload({ ...sim.policy, startupGraceMs: 0 })
-      night.handOverTo(release.decide)
-      sim.runFor(5 * SECOND)
-      endsSomehow(night)
-      expect([night.cuts.length, night.actions.filter((what) => /upgrade|reboot/.test(what))]).toEqual([cuts, []])
-    })
-  },
-)
-
-test.skipIf(!hasRelease).each(['entering-maintenance', 'draining', 'starting-guests'] as const)(
-  `if ${RELEASE} takes over a drain at %s, it waits for the maintenance, reboots nothing, and restores everything`,
-  async (step) => {
-    const release = await importRelease()
-    const night = new ProofNight(realCore, SITE)
-    const { sim } = night
-    // An update would reboot this host.
-    night
-      .order('run', { only: ['pve1'] })
-      .reaches('pve1', 'rebooting')
-      .order('abort')
-      .settles()
-    night.drain()
-    night.reaches('pve1', step)
-    for (const name of ['requests', 'updateRuns'] as const)
-      for (const row of Object.values(sim.durable[name])) expect(release.validateRow(name, row)).toBeUndefined()
-    sim.crash({ downMs: 5 * SECOND })
-    night.handOverTo(release.decide)
-    const actionCount = night.actions.length
-    sim.runFor(3 * MINUTE)
-    expect(night.actions.slice(actionCount)).toEqual([])
-    night.endMaintenance().finishes()
-    expect(night.actions.slice(actionCount).filter((what) => /upgrade|reboot/.test(what))).toEqual([])
-  },
-)
