@@ -1,10 +1,6 @@
-// This file converts docs/runbook.md to HTML. It supports only the Markdown that the runbook uses: headings,
-// paragraphs, lists, code blocks, tables, code spans, emphasis and links.
+// This file converts docs/runbook.md to HTML.
+import { Marked } from 'marked'
 
-const LIST_MARKER = /^(?:\d+\.|-) /
-const INLINE_MARKUP = /`([^`]+)`|\*\*(.+?)\*\*|\*(\S.*?)\*|\[([^\]]+)\]\(([^)\s]+)\)/g
-
-const MANUAL_LINK = /\[([^\]]+)\]\((?!#|https:)([^)#\s]+)[^)\s]*\)/g
 const MANUAL_NOTE =
   'The manual is in `/usr/share/doc/proxmox-watchdog/docs` if you have installed the package, and in the folder `docs` of the source code.'
 
@@ -13,14 +9,13 @@ const MANUAL_NOTE =
  * does not serve the other pages of the manual, so a link to one of them gives its title, which `readTitle` returns.
  */
 export function renderRunbook(markdown: string, readTitle: (file: string) => string): string {
-  const text = markdown.replace(MANUAL_LINK, (_, label: string, file: string) => {
-    const title = readTitle(file)
-    return label.toLowerCase() === title.toLowerCase() ? `“${title}” in the manual` : `${label} *(manual: “${title}”)*`
-  })
-  const [introduction = '', ...sections] = text.split(/^## /m)
+  const marked = createConverter(readTitle)
+  const renderBlocks = (text: string) => marked.parse(text, { async: false })
+  const renderInline = (text: string) => marked.parseInline(text, { async: false })
+  const [introduction = '', ...sections] = markdown.split(/^## /m)
   const alerts = sections.map((section) => {
     const [name = '', ...body] = section.split('\n')
-    return { name: escapeHtml(name), id: toAnchorId(name), body: body.join('\n') }
+    return { name: renderInline(name), id: toAnchorId(name), body: body.join('\n') }
   })
   const index = alerts.map(({ name, id }) => `<li><a href="#${id}">${name}</a></li>`).join('')
   return [
@@ -39,51 +34,21 @@ const toAnchorId = (heading: string) =>
     .replace(/[^\w -]/g, '')
     .replaceAll(' ', '-')
 
-function renderBlocks(markdown: string): string {
-  return markdown
-    .split(/^ *```.*\n?/m)
-    .map((part, index) =>
-      index % 2 === 1
-        ? `<pre>${escapeHtml(part.trimEnd())}</pre>`
-        : part
-            .split(/\n{2,}/)
-            .map((block) => renderBlock(block.trim()))
-            .join(''),
-    )
-    .join('')
-}
-
-function renderBlock(block: string): string {
-  if (block === '') return ''
-  const [, hashes, heading] = /^(#+) (.*)$/.exec(block) ?? []
-  if (hashes !== undefined) return `<h${hashes.length}>${renderInline(heading ?? '')}</h${hashes.length}>`
-  if (block.startsWith('|')) return renderTable(block)
-  const [first = '', ...items] = block.split(/\n(?=(?:\d+\.|-) )/)
-  if (!LIST_MARKER.test(first)) return `<p>${renderInline(first)}</p>${renderBlock(items.join('\n'))}`
-  const list = [first, ...items].map((item) => `<li>${renderInline(item.replace(LIST_MARKER, ''))}</li>`).join('')
-  return first.startsWith('-') ? `<ul>${list}</ul>` : `<ol start="${Number.parseInt(first, 10)}">${list}</ol>`
-}
-
-function renderTable(block: string): string {
-  const rows = block.split('\n').map((line, index) => {
-    const tag = index === 0 ? 'th' : 'td'
-    const cells = line.split(/(?<!\\)\|/).slice(1, -1)
-    return `<tr>${cells.map((cell) => `<${tag}>${renderInline(cell.trim().replaceAll('\\|', '|'))}</${tag}>`).join('')}</tr>`
+function createConverter(readTitle: (file: string) => string): Marked {
+  const marked: Marked = new Marked({
+    // HTML and bare addresses stay text, because the runbook uses them as examples, such as <node> or root@pam.
+    tokenizer: { html: () => undefined, tag: () => undefined, url: () => undefined },
+    renderer: {
+      link({ href, text, tokens }) {
+        // Returning false selects the default rendering.
+        if (/^(?:#|https:)/.test(href)) return false
+        const title = readTitle(href.replace(/#.*/, ''))
+        const quotedTitle = `“${marked.parseInline(title, { async: false })}”`
+        return text.toLowerCase() === title.toLowerCase()
+          ? `${quotedTitle} in the manual`
+          : `${this.parser.parseInline(tokens)} <em>(manual: ${quotedTitle})</em>`
+      },
+    },
   })
-  return `<table>${rows.toSpliced(1, 1).join('')}</table>`
-}
-
-const renderInline = (text: string) => renderMarkup(escapeHtml(text.replace(/\s*\n\s*/g, ' ')))
-
-function renderMarkup(escaped: string): string {
-  return escaped.replace(INLINE_MARKUP, (_, code, strong, emphasis, label, target: string) => {
-    if (code !== undefined) return `<code>${code}</code>`
-    if (strong !== undefined) return `<b>${renderMarkup(strong)}</b>`
-    if (emphasis !== undefined) return `<i>${renderMarkup(emphasis)}</i>`
-    return `<a href="${target}">${renderMarkup(label)}</a>`
-  })
-}
-
-function escapeHtml(text: string): string {
-  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;').replaceAll('"', '&quot;')
+  return marked
 }

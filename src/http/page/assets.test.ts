@@ -75,8 +75,17 @@ test('the runbook’s lists, code and links become HTML, and its text stays text
     '# Title\n\n## Down\n\nDo this:\n1. Run `a <b>`\n   **now**.\n2. See [up](#up) and [guards](codes.md#guards).',
     () => 'Codes',
   )
-  expect(html).toContain(
-    '<section class="card" id="down"><h2>Down</h2><p>Do this:</p><ol start="1"><li>Run <code>a &lt;b&gt;</code> <b>now</b>.</li>' +
-      '<li>See <a href="#up">up</a> and guards <i>(manual: “Codes”)</i>.</li></ol></section>',
+  expect(html.replaceAll('\n', '')).toContain(
+    '<section class="card" id="down"><h2>Down</h2><p>Do this:</p><ol><li>Run <code>a &lt;b&gt;</code><strong>now</strong>.</li>' +
+      '<li>See <a href="#up">up</a> and guards <em>(manual: “Codes”)</em>.</li></ol></section>',
   )
+})
+
+test('HTML in the runbook is shown as text, and only anchors and HTTPS addresses become links', () => {
+  const html = renderRunbook(
+    '## A <b>\n\n<script>a()</script>\n\nOn <node>, ask root@pve.example or see [this](javascript:a).',
+    () => '<Title>',
+  )
+  expect(html).toContain('<h2>A &lt;b&gt;</h2><p>&lt;script&gt;a()&lt;/script&gt;</p>')
+  expect(html).toContain('On &lt;node&gt;, ask root@pve.example or see this <em>(manual: “&lt;Title&gt;”)</em>.')
 })
