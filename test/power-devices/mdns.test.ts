@@ -84,3 +84,8 @@ test('an mDNS name that points to itself, or any other malformed response, does 
     }),
   )
 })
+
+test('an mDNS response that ends inside an address yields the address of its sender', () => {
+  const [found] = parseAnnouncements(answer(ANNOUNCED[0]).subarray(0, -1), HTTP, '127.0.0.1')
+  expect(found?.address).toBe('127.0.0.1')
+})
