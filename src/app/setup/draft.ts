@@ -1,4 +1,4 @@
-import { isDeepStrictEqual } from 'node:util'
+import { diff, isDeepStrictEqual } from 'node:util'
 import {
   type Document,
   isCollection,
@@ -245,21 +245,17 @@ export class ConfigurationDraft {
   }
 }
 
+/** `diff` marks a line with 1 if only its first argument has it, and with -1 if only the second has it. */
+const DIFF_PREFIXES = { 1: '-', 0: ' ', [-1]: '+' }
+
 /** Returns the changed lines prefixed with `+` or `-`. Each group of changes is preceded by one line of context. */
 export function diffLines(before: string, after: string): string[] {
+  // `diff` throws if both lists are empty.
+  if (before === after) return []
   const [oldLines = [], newLines = []] = [before, after].map((text) =>
-    text === '' ? [] : text.trimEnd().split(/\r?\n/),
+    text === '' ? [] : text.trimEnd().split(/\r\n?|\n/),
   )
-  const lastIndex = new Map(newLines.map((line, index) => [line, index]))
-  const lines: string[] = []
-  for (let oldIndex = 0, newIndex = 0; oldIndex < oldLines.length || newIndex < newLines.length;) {
-    if (oldLines[oldIndex] === newLines[newIndex]) {
-      lines.push(`  ${newLines[newIndex++]}`)
-      oldIndex++
-    } else if (oldIndex < oldLines.length && (lastIndex.get(oldLines[oldIndex] ?? '') ?? -1) < newIndex)
-      lines.push(`- ${oldLines[oldIndex++]}`)
-    else lines.push(`+ ${newLines[newIndex++]}`)
-  }
+  const lines = diff(oldLines, newLines).map(([operation, line]) => `${DIFF_PREFIXES[operation]} ${line}`)
   const isChange = (line = ' ') => !line.startsWith(' ')
   return lines.filter((line, index) => isChange(line) || (isChange(lines[index + 1]) && line.trim() !== ''))
 }

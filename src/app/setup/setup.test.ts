@@ -25,6 +25,11 @@ hosts:
     ])
   })
 
+  test('a diff shows the old line before the new one, and nothing for equal texts', () => {
+    expect(diffLines('a\nb\nc\nb\n', 'a\nx\nc\nb\n')).toEqual(['  a', '- b', '+ x'])
+    expect(diffLines('', '')).toEqual([])
+  })
+
   test('a changed value keeps its comment, and brackets inside a text are left alone', () => {
     const draft = new ConfigurationDraft(original)
     draft.set(['mode'], 'dry-run')
