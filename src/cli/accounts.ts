@@ -1,5 +1,5 @@
 import * as manage from '../app/access/manage-accounts.ts'
-import { decodeText } from '../config/text-encoding.ts'
+import { decodeTextStrictly } from '../config/text-encoding.ts'
 import { failure } from '../core/result.ts'
 import type { Role } from '../ports/access.ts'
 import type { AccountKind } from '../ports/account-store.ts'
@@ -129,7 +129,9 @@ async function readPipedPassword(): Promise<StoreResult<{ password: string }>> {
     // Stop reading if the input is too long to be a valid password. A character takes at most 4 bytes.
     if (bytes.length > 4 * manage.MAX_PASSWORD_LENGTH) break
   }
-  const password = decodeText(bytes).replace(/^\uFEFF|[\r\n]+$/g, '')
+  const decoded = decodeTextStrictly(bytes)
+  if (!decoded.ok) return failure('invalid', `Could not read the password: ${decoded.sentence}.`)
+  const password = decoded.text.replace(/^\uFEFF|[\r\n]+$/g, '')
   if (password !== '') return { ok: true, password }
   return failure(
     'invalid',

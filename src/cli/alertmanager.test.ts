@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { CommandLine, run } from '../../test/faces/command-line.ts'
-import { decodeYamlBytes, parseAlertmanagerYaml } from './read-alertmanager.ts'
+import { decodeTextStrictly } from '../config/text-encoding.ts'
+import { parseAlertmanagerYaml } from './read-alertmanager.ts'
 
 const GOLDEN = join(import.meta.dirname, '../../test/golden/alertmanager')
 let directory: string
@@ -37,8 +38,8 @@ describe('alertmanager check', () => {
   it('alertmanager check accepts the same file encodings as Alertmanager', () => {
     const text = 'route: { receiver: a }\nreceivers: [{ name: a }]\n'
     const isRead = (bytes: Uint8Array) => {
-      const decoded = decodeYamlBytes(bytes)
-      return decoded !== undefined && parseAlertmanagerYaml(decoded, 'a.yml').ok
+      const decoded = decodeTextStrictly(bytes)
+      return decoded.ok && parseAlertmanagerYaml(decoded.text, 'a.yml').ok
     }
     const [marked, old] = [`\uFEFF${text}`, text.replaceAll('\n', '\r')]
     for (const right of [text, marked, old, text.replaceAll('\n', '\r\n'), `---\n${text}---\nanother: one\n`]) {

@@ -201,14 +201,18 @@ async function resolveLabStateDirectory(cli: Cli): Promise<StateDirectoryResult>
 
 /** Reads only `stateDirectory` from the file, so that errors elsewhere in it do not prevent reaching the watchdog. */
 async function readStateDirectory(file: string): Promise<{ directory: string | undefined } | { sentence: string }> {
-  const { decodeText } = await import('../config/text-encoding.ts')
-  let text: string
+  const { decodeText, decodeTextStrictly } = await import('../config/text-encoding.ts')
+  let bytes: Buffer
   try {
-    text = decodeText(readFileSync(file))
+    bytes = readFileSync(file)
   } catch (error) {
     const reason = (error as NodeJS.ErrnoException).code ?? 'unknown'
     return { sentence: `Could not read the configuration file ${file} (${reason}).` }
   }
+  const text = decodeText(bytes)
+  // A wrong encoding matters only if it may hide the key or change its value.
+  const decoded = /\0|^[^#\n]*stateDirectory[^#\n]*\uFFFD/m.test(text) ? decodeTextStrictly(bytes) : undefined
+  if (decoded?.ok === false) return { sentence: `Could not read the configuration file ${file}: ${decoded.sentence}.` }
   // Skip the YAML parser if the file does not mention the key, because loading the parser takes longer than most
   // commands.
   if (!text.includes('stateDirectory')) return { directory: undefined }

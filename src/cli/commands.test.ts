@@ -168,6 +168,16 @@ describe('without a watchdog', () => {
     )
   })
 
+  it.each([
+    ['# für\nstateDirectory: somewhere # für\n', 'latin1', '/somewhere/control.sock'],
+    ['stateDirectory: Küche\n', 'latin1', 'not valid UTF-8: line 1'],
+    ['stateDirectory: somewhere\n', 'utf16le', 'UTF-16 without a byte order mark'],
+  ] as const)('a command never guesses the state directory from %j in %s', async (text, encoding, words) => {
+    const file = join(directory, 'encoded.yaml')
+    writeFileSync(file, text, encoding)
+    expect((await run(['status', '--config', file], {})).err).toContain(words)
+  })
+
   it('a command reports a server that is not a watchdog, hangs or disconnects', async () => {
     const cases = [
       ['strange', 76, (path: string) => createServer((_, answer) => answer.end('<html>')).listen(path)],

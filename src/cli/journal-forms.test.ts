@@ -150,9 +150,9 @@ describe('the format of a journal', () => {
     ['with Windows line ends', () => plain().replaceAll('\n', '\r\n')],
     ['with a byte order mark', () => `\ufeff${plain()}`],
     ['in UTF-16', () => Buffer.from(`\ufeff${plain()}`, 'utf16le')],
-    ['in UTF-16 without a mark', () => Buffer.from(plain(), 'utf16le')],
+    ['in UTF-16 with the other order of bytes', () => Buffer.from(`\ufeff${plain()}`, 'utf16le').swap16()],
     ['packed', () => gzipSync(plain())],
-    ['in Latin-1', () => Buffer.from(written('recorded-clean-reboot', line(short('d\u00e9c.'))), 'latin1')],
+    ['with Latin-1 in its messages', () => Buffer.from(plain().replaceAll('\n', ' \u00e9\n'), 'latin1')],
     ['in colours', () => plain().replaceAll(/^(.*?: )(.*)$/gm, '\u001b[0;1;39m$1\u001b[0m\u001b[0;1;31m$2\u001b[0m')],
     ['in colours that less spelled out', () => plain().replaceAll(/^(.*?: )(.*)$/gm, 'ESC[0;1;39m$1ESC[0m$2')],
     [
@@ -292,6 +292,11 @@ describe('unreadable input', () => {
       'begins with “Journal stopped”',
     ],
     ['nothing', () => '', 'it is empty'],
+    [
+      'months in Latin-1',
+      () => Buffer.from(written('recorded-clean-reboot', line(short('d\u00e9c.'))), 'latin1'),
+      'dates that are not valid UTF-8',
+    ],
     ['a journal that has no such boot', () => '-- No entries --\n', 'begins with “-- No entries --”'],
   ])('an unreadable log is rejected with the journalctl command to use: %s', async (_, text, seen) => {
     const found = await judged(text())
@@ -302,6 +307,8 @@ describe('unreadable input', () => {
   it.each([
     ['journald’s own file', 'LPKSHHRH\0\0\0\0', 'journalctl --file '],
     ['another archive', '\u00fd7zXZ\0\0\0', 'xz -dc '],
+    ['UTF-16LE without a mark', 'N\0o\0v\0 \0', 'without a byte order mark; convert it with iconv -f UTF-16LE '],
+    ['UTF-16BE without a mark', '\0N\0o\0v\0 ', 'without a byte order mark; convert it with iconv -f UTF-16BE '],
   ])('a binary file is rejected with the command that converts it: %s', async (_, text, remedy) => {
     expect(await causeOf(Buffer.from(text, 'latin1'))).toContain(remedy)
   })

@@ -10,20 +10,6 @@ import type { Result } from '../core/result.ts'
 
 type ReadResult = Result<{ source: SourceDocument }>
 
-/**
- * Decodes a file as gopkg.in/yaml.v2 does (readerc.go): UTF-8, or UTF-16 with a byte order mark. Returns undefined if
- * the bytes are not valid in that encoding.
- */
-export function decodeYamlBytes(bytes: Uint8Array): string | undefined {
-  const hasByteOrderMark = (first: number, second: number) => bytes[0] === first && bytes[1] === second
-  const encoding = hasByteOrderMark(0xff, 0xfe) ? 'utf-16le' : hasByteOrderMark(0xfe, 0xff) ? 'utf-16be' : 'utf-8'
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes)
-  } catch {
-    return undefined
-  }
-}
-
 /** The characters that YAML allows. Alertmanager rejects any other character, wherever it appears. */
 const VALID_YAML_CHARACTERS = /^[\t\n\r\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]*$/u
 

@@ -32,10 +32,17 @@ describe('a secret in a file', () => {
     ['a byte order mark', '\uFEFFabc\r\n'],
     ['UTF-16 of Windows', utf16('\uFEFFabc\r\n')],
     ['UTF-16 with the other order', utf16('\uFEFFabc\n', true)],
-    ['UTF-16 without a mark', utf16('abc\r\n')],
   ])('a secret file is read without what an editor adds: %s', (_, content) => {
     expect(inFile(content)).toBe('abc')
     expect(inFile(content, 'token')).toBe('abc')
+  })
+
+  it.each([
+    ['Latin-1', Buffer.from('\ns3crét\n', 'latin1'), 'not valid UTF-8: line 2'],
+    ['UTF-16 without a mark', utf16('s3cret\r\n'), 'UTF-16 without a byte order mark'],
+  ])('a secret file in %s is refused with the cause and the cure, and without the secret', (_, content, cause) => {
+    expect(() => inFile(content)).toThrow(MissingSecretError)
+    expect(() => inFile(content)).toThrow(new RegExp(`^(?!.*s3cr).*${cause}.*save the file again as UTF-8`))
   })
 
   it('surrounding spaces are kept in a password and trimmed from a token', () => {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { formatPath, type Path } from './path.ts'
-import { decodeText } from './text-encoding.ts'
+import { type DecodedText, decodeTextStrictly } from './text-encoding.ts'
 
 /**
  * A secret whose value is only available through `reveal`. The value comes from a file, an environment variable or a
@@ -47,12 +47,15 @@ export class Secret implements Revealable {
   }
 
   #readFile(file: string): string {
+    let decoded: DecodedText
     try {
-      return decodeText(readFileSync(file))
+      decoded = decodeTextStrictly(readFileSync(file))
     } catch (error) {
       const reason = (error as NodeJS.ErrnoException).code ?? 'unknown error'
       throw new MissingSecretError(`the file ${file} cannot be read (${reason})`)
     }
+    if (!decoded.ok) throw new UndecodableSecretError(file, decoded.sentence)
+    return decoded.text
   }
 
   toString(): string {
@@ -90,6 +93,20 @@ export class InMemorySecret implements Revealable {
 
 export class MissingSecretError extends Error {
   override name = 'SecretMissing'
+}
+
+/** Thrown if the file of a secret exists, but is in an encoding that cannot be read. */
+export class UndecodableSecretError extends MissingSecretError {
+  readonly problem: SecretProblem
+
+  constructor(file: string, reason: string) {
+    super(`the file ${file} cannot be read: ${reason}`)
+    this.problem = {
+      isUsable: false,
+      description: `cannot be read: ${reason}`,
+      remedy: 'The secret must be on one line.',
+    }
+  }
 }
 
 /**

@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises'
 import type { RequestListener, Server, ServerOptions } from 'node:http'
 import { createServer, type Server as HttpsServer } from 'node:https'
 import { createSecureContext } from 'node:tls'
+import { decodeText } from '../config/text-encoding.ts'
 import { type CodedFailure, failure, type Result } from '../core/result.ts'
 
 export type TlsFiles = { readonly certificateFile: string; readonly keyFile: string }
@@ -65,7 +66,7 @@ async function readKeyPair(
   const unusable = (reason: string) =>
     failure('certificate-unusable', `Cannot use the certificate configured in http.tls: ${reason}.`)
   try {
-    const pair = { cert: await readFile(certificateFile, 'utf8'), key: await readFile(keyFile, 'utf8') }
+    const pair = { cert: decodeText(await readFile(certificateFile)), key: decodeText(await readFile(keyFile)) }
     if (pair.cert === currentPair?.cert && pair.key === currentPair.key) return { ok: true, pair: currentPair }
     if (!new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key))) {
       return unusable(`the key in ${keyFile} does not match the certificate in ${certificateFile}`)

@@ -20,31 +20,36 @@ async function siteWith(content: string | Buffer) {
 
 describe('what an edit keeps', () => {
   test.each<[string, (text: string) => Buffer]>([
-    ['Windows-1252', (text) => Buffer.from(text.replaceAll('\n', '\r\n'), 'latin1')],
-    [
-      'UTF-8 with one line of Latin-1',
-      (text) => Buffer.concat([Buffer.from('# \xe4\x85\xa0\xff\n', 'latin1'), Buffer.from(text)]),
-    ],
+    ['UTF-8 with CRLF', (text) => Buffer.from(text.replaceAll('\n', '\r\n'))],
+    ['UTF-8 with U+FFFD in a comment', (text) => Buffer.from(`# \uFFFD\n${text}`)],
     ['UTF-8 with a byte order mark', (text) => Buffer.from(`\uFEFF${text}`)],
     ['UTF-16LE', (text) => Buffer.from(`\uFEFF${text}`, 'utf16le')],
     ['UTF-16BE', (text) => Buffer.from(`\uFEFF${text}`, 'utf16le').swap16()],
-    ['UTF-16LE without a byte order mark', (text) => Buffer.from(text, 'utf16le')],
   ])('a file in %s differs only in the changed value', async (_, encode) => {
     const { site, changePort } = await siteWith(encode(configuration(8000)))
     expect((await changePort()).exit).toBe('ok')
     expect(readFileSync(site.file)).toEqual(encode(configuration(8123)))
   })
 
-  test('an edit that would make a file in a legacy code page unreadable is refused', async () => {
-    const original = Buffer.from(configuration(8000).replace('127.0.0.1', '127.0.0.1 # Küche'), 'latin1')
-    const { site } = await siteWith(original)
-    const { exit, output } = await site.setup('page', {
-      listen: '::',
-      pagePasswordFile: site.secret('a long phrase'),
-      yes: true,
-    })
+  test.each([
+    ['a legacy code page in its comments', 'latin1', 'not valid UTF-8: line 1, column 4'],
+    ['UTF-16 without a byte order mark', 'utf16le', 'UTF-16 without a byte order mark'],
+  ] as const)('a file with %s is refused and left as it is', async (_, encoding, cause) => {
+    const original = Buffer.from(configuration(8000), encoding)
+    const { site, changePort } = await siteWith(original)
+    const { exit, output } = await changePort()
+    expect(output).toContain(cause)
     expect([exit, readFileSync(site.file)]).toEqual(['configuration', original])
     expect(output).toContain('save the file again as UTF-8')
+  })
+
+  test('a password file in a legacy code page is refused without showing the password', async () => {
+    const { site } = await siteWith(configuration(8000))
+    const pagePasswordFile = site.secret('')
+    writeFileSync(pagePasswordFile, 'a long phrasé', 'latin1')
+    const { exit, output } = await site.setup('page', { listen: '::', pagePasswordFile, yes: true, start: false })
+    expect([exit, output]).toEqual(['usage', expect.stringContaining('not valid UTF-8: line 1')])
+    expect(output).not.toContain('phras')
   })
 
   test('the access control list and other extended attributes are kept', async (context) => {

@@ -29,10 +29,11 @@ describe('loadConfiguration', () => {
   it.each([
     ['UTF-8 with a mark', Buffer.from(`\uFEFF${TEXT}`)],
     ['UTF-16 of Windows', Buffer.from(`\uFEFF${TEXT.replaceAll('\n', '\r\n')}`, 'utf16le')],
-    ['UTF-16 without a mark', Buffer.from(TEXT.slice(TEXT.indexOf('hosts')), 'utf16le')],
     ['the other order of bytes', Buffer.from(`\uFEFF${TEXT}`, 'utf16le').swap16()],
     ['a code page, in comments only', Buffer.from(TEXT, 'latin1')],
     ['a code page in a comment beside UTF-8', Buffer.concat([Buffer.from('# f\xfcr\n', 'latin1'), Buffer.from(TEXT)])],
+    ['a code page in a comment after quotes', Buffer.from(`${TEXT}stateDirectory: "a # b" # für\n`, 'latin1')],
+    ['UTF-8 with U+FFFD in a value', Buffer.from(`${TEXT}stateDirectory: K\uFFFDche\n`)],
     ['line ends of an old Mac', Buffer.from(TEXT.replaceAll('\n', '\r'))],
   ])('loadConfiguration decodes a file in the encoding in which it was saved: %s', (_, bytes) => {
     const file = join(folder, 'saved.yaml')
@@ -45,6 +46,28 @@ describe('loadConfiguration', () => {
     const file = join(folder, 'latin.yaml')
     writeFileSync(file, Buffer.from(`${TEXT}cluster: Küche # für\n`, 'latin1'))
     expect(sentence({ file, env: {} })).toContain('it is not valid UTF-8: line 3, column 11 has a character')
+  })
+
+  it.each([
+    ['a # inside quotes', Buffer.from(`${TEXT}cluster: "a # ü"\n`, 'latin1'), 'UTF-8: line 3, column 15 has'],
+    ['a # in a block of text', Buffer.from(`${TEXT}cluster: |\n  # ü\n`, 'latin1'), 'UTF-8: line 4, column 5 has'],
+    ['UTF-16LE without a mark', Buffer.from(TEXT, 'utf16le'), 'UTF-16 without a byte order mark'],
+    ['UTF-16BE without a mark', Buffer.from(TEXT, 'utf16le').swap16(), 'UTF-16 without a byte order mark'],
+  ])('loadConfiguration names the cause and the cure if it cannot decode a value: %s', (_, bytes, cause) => {
+    const file = join(folder, 'undecodable.yaml')
+    writeFileSync(file, bytes)
+    expect(sentence({ file, env: {} })).toContain(cause)
+    expect(sentence({ file, env: {} })).toContain('save the file again as UTF-8')
+  })
+
+  it('a secret in a legacy code page is reported once, as unusable and with its line', () => {
+    const file = join(folder, 'token')
+    writeFileSync(file, 's3crét', { encoding: 'latin1', mode: 0o600 })
+    const loaded = loadConfiguration({ text: `${TEXT}hooks: { token: { file: ${file} } }\n`, env: {} })
+    const risks = loaded.ok ? findConfigurationRisks(loaded.configuration, { revealSecrets: true }) : []
+    expect(risks.filter(({ code }) => code === 'secret-missing' || code === 'secret-unusable')).toMatchObject([
+      { code: 'secret-unusable', sentence: expect.stringContaining('not valid UTF-8: line 1') },
+    ])
   })
 
   it('loadConfiguration stops reading a huge file once it exceeds the limit', () => {

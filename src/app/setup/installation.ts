@@ -18,12 +18,12 @@ import {
 import { basename, dirname, join, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { DEFAULT_CONFIG_FILES, locateConfigFile, SERVICE_CONFIG_FILE } from '../../config/locate.ts'
-import { decodeReversibly } from '../../config/text-encoding.ts'
+import { decodeText, decodeTextStrictly, encodeLike } from '../../config/text-encoding.ts'
 import { readDocument } from '../../config/yaml/document.ts'
 import { failure } from '../../core/result.ts'
 import { lacksSudo } from '../../io/process/in-path.ts'
 import { runChild } from '../../io/process/run-child.ts'
-import { readConfigurationFile } from '../configuration/read-file.ts'
+import { readConfigurationBytes, readConfigurationFile } from '../configuration/read-file.ts'
 import { lookUpServiceUser } from '../configuration/systemd-service.ts'
 import { findUnusedName } from './draft.ts'
 
@@ -62,10 +62,13 @@ export function findInstallation(explicitFile: string | undefined, env: NodeJS.P
     const remedy = lacksSudo() ? 'Log in as root, and run it again.' : 'Run: sudo proxmox-watchdog setup'
     return failure('permission', `Only root can set up the service. ${remedy}`)
   }
-  const readResult = existsSync(file) ? readConfigurationFile(file) : undefined
+  const readResult = existsSync(file) ? readConfigurationBytes(file) : undefined
   if (readResult?.ok === false) return failure('permission', `Could not read ${file}: ${readResult.sentence}.`)
   if (readResult && !statSync(file).isFile()) return failure('permission', `${file} is not a file that setup can edit.`)
-  const installation = new Installation(kind, file, readResult && readFileSync(file))
+  // The comments are checked too, because writing the file would destroy their invalid bytes.
+  const decoded = readResult && decodeTextStrictly(readResult.bytes)
+  if (decoded?.ok === false) return failure('configuration', `Could not edit ${file}: ${decoded.sentence}.`)
+  const installation = new Installation(kind, file, readResult?.bytes)
   const error = installation.prepare()
   return error === undefined ? ({ ok: true, installation } as const) : failure('permission', error)
 }
@@ -94,8 +97,6 @@ export class Installation {
   /** The service user. It is set only if root is running `setup` for the service. */
   readonly owner: Owner | undefined
   readonly secretsDirectory: string
-  /** Converts a text to the encoding of the configuration file. */
-  readonly encode: (text: string) => Buffer
   readonly #originalBytes: Buffer | undefined
   readonly #addedFiles: string[] = []
   /** The new text of the configuration, once it has been written. */
@@ -106,9 +107,7 @@ export class Installation {
     const user = isServiceConfig && process.geteuid?.() === 0 ? lookUpServiceUser() : undefined
     this.kind = kind
     this.file = file
-    const { text, encode } = decodeReversibly(bytes ?? Buffer.alloc(0))
-    this.original = bytes && text
-    this.encode = encode
+    this.original = bytes && decodeText(bytes)
     this.#originalBytes = bytes
     this.owner = user && { uid: user.uid, gid: user.gids[0] ?? user.uid }
     this.secretsDirectory = join(dirname(file), isServiceConfig ? 'secrets' : `${basename(file, '.yaml')}-secrets`)
@@ -208,7 +207,7 @@ export class Installation {
     const backup =
       this.original === undefined ? undefined : findUnusedName(`${this.file}.before-${timestamp}`, existsSync)
     if (backup !== undefined) this.#writeWithConfigPermissions(backup, readFileSync(this.file))
-    this.#replaceConfiguration(this.encode(text))
+    this.#replaceConfiguration(encodeLike(this.#originalBytes ?? Buffer.alloc(0), text))
     this.#writtenText = text
     return backup
   }

@@ -3,6 +3,7 @@ import { connect, isIP } from 'node:net'
 import type { ProxmoxAuth } from '../../clients/proxmox/settings.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { Path } from '../../config/path.ts'
+import { decodeText } from '../../config/text-encoding.ts'
 import { matchNodesToHosts } from '../../core/cluster/host-matching.ts'
 import type { TlsSettings } from '../../io/tls/pinning.ts'
 import { CONNECT_TIMEOUT_MS, fetchCertificate, isSameFingerprint, parseHostAndPort } from './certificates.ts'
@@ -49,7 +50,7 @@ export function listKnownNodes({ proxmox, hosts }: Configuration): KnownNode[] {
  */
 export async function verifyServer(url: string, tls: TlsSettings | undefined, name?: string) {
   if (tls !== undefined && 'verify' in tls) return undefined
-  const ca = tls !== undefined && 'ca' in tls ? await readFile(tls.ca, 'utf8').catch(() => '') : undefined
+  const ca = tls !== undefined && 'ca' in tls ? await readFile(tls.ca).then(decodeText, () => '') : undefined
   // With an empty CA, Node would trust the public ones.
   if (ca === '') return undefined
   const found = await fetchCertificate(url, ca, name)

@@ -75,15 +75,15 @@ async function runWebhookProbes(
 
 async function readAlertmanagerFile(file: string) {
   const { describeInputError, readInput } = await import('../read-input.ts')
-  const { parseAlertmanagerYaml, decodeYamlBytes } = await import('../read-alertmanager.ts')
-  const { describeEncodingError } = await import('../../config/text-encoding.ts')
+  const { parseAlertmanagerYaml } = await import('../read-alertmanager.ts')
+  const { decodeTextStrictly } = await import('../../config/text-encoding.ts')
   const name = file === '-' ? 'standard input' : file
   try {
-    const bytes = await readInput(file)
-    const text = decodeYamlBytes(bytes)
-    if (text !== undefined) return parseAlertmanagerYaml(text, name)
-    const reason = describeEncodingError(bytes) ?? 'it is not valid UTF-8'
-    return { ok: false, sentence: `Could not decode ${name}, and Alertmanager will reject it too: ${reason}.` } as const
+    // Alertmanager's parser accepts the same encodings, and rejects invalid bytes even in a comment (yaml.v2, readerc.go).
+    const decoded = decodeTextStrictly(await readInput(file))
+    if (decoded.ok) return parseAlertmanagerYaml(decoded.text, name)
+    const sentence = `Could not decode ${name}, and Alertmanager will reject it too: ${decoded.sentence}.`
+    return { ok: false, sentence } as const
   } catch (error) {
     return { ok: false, sentence: `Could not read ${name} (${describeInputError(error)}).` } as const
   }

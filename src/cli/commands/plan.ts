@@ -58,10 +58,12 @@ async function showReplay(cli: Cli, value: unknown, json = false): Promise<ExitS
 
 async function readJson(file: string): Promise<{ readonly value: unknown } | { readonly sentence: string }> {
   const { describeInputError, readInput } = await import('../read-input.ts')
-  const { decodeText } = await import('../../config/text-encoding.ts')
+  const { decodeTextStrictly } = await import('../../config/text-encoding.ts')
   let text: string
   try {
-    text = decodeText(await readInput(file))
+    const decoded = decodeTextStrictly(await readInput(file))
+    if (!decoded.ok) return { sentence: `Could not read ${file}: ${decoded.sentence}.` }
+    text = decoded.text
   } catch (error) {
     return { sentence: `Could not read ${file} (${describeInputError(error)}).` }
   }

@@ -156,6 +156,8 @@ async function readJournalFile(file: string, maxBoots = 2): Promise<Result<Journ
 
 /** Matches a time of day near the start of a line, which suggests a log line. */
 const LEADING_TIME_PATTERN = /^.{0,40}?\d\d?[:.h]\d\d[:.m]\d\d/
+/** Matches a timestamp whose month was written in a legacy code page, such as `déc.` in Latin-1. */
+const UNDECODABLE_MONTH_PATTERN = /^[^\s\uFFFD]*\uFFFD\S* +\d\d? \d\d:\d\d:\d\d/
 
 /**
  * Parses the log lines of one boot, skipping login banners and shell prompts. If the lines are unusable, the `error`
@@ -173,6 +175,8 @@ function parseBoot(texts: readonly string[]): { readonly lines: readonly Journal
       if (previous !== undefined && line.timeMs !== previous.timeMs)
         netBackwardSteps += line.timeMs < previous.timeMs ? 1 : -1
       lines.push(line)
+    } else if (UNDECODABLE_MONTH_PATTERN.test(text)) {
+      return { lines, error: `dates that are not valid UTF-8, such as “${truncateForMessage(text)}”` }
     } else if (lines.length > 0 && LEADING_TIME_PATTERN.test(text)) {
       unparsedLine = text
       unparsedCount += 1

@@ -1,3 +1,4 @@
+import { decodeText } from '../../config/text-encoding.ts'
 import { parseJsonObject } from '../../core/json.ts'
 import { decodeLine } from './raw-lines.ts'
 
@@ -122,7 +123,7 @@ export class JournalEntryDecoder {
       const value = entry[name]
       const first = Array.isArray(value) && typeof value[0] !== 'number' ? value[0] : value
       // journalctl writes an array of bytes if the value is not UTF-8 or contains control characters.
-      if (Array.isArray(first)) fields.set(name, decodeLine(Buffer.from(first as number[]).toString('latin1')))
+      if (Array.isArray(first)) fields.set(name, decodeText(Buffer.from(first as number[])))
       else if (typeof first === 'string' || typeof first === 'number') fields.set(name, `${first}`)
     }
     return this.#toLogLines(fields)

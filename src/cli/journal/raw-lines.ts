@@ -1,5 +1,7 @@
 import { createReadStream } from 'node:fs'
 import { createGunzip } from 'node:zlib'
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js'
+import { decodeText } from '../../config/text-encoding.ts'
 
 /** Thrown if a file is not text. The message says what the file is and how to convert it. */
 export class BinaryFileError extends Error {}
@@ -9,11 +11,13 @@ const CHUNK_BYTES = 256 * 1024
 const MAX_LINE_LENGTH = 1024 * 1024
 
 /** Binary formats, identified by their magic bytes. */
-const BINARY_FORMATS: readonly (readonly [string, (file: string) => string])[] = [
-  ['LPKSHHRH', (file) => `is a binary journal file; convert it with journalctl --file ${file} -o short-iso-precise`],
-  ['\u00fd7zXZ', (file) => `is compressed; unpack it with xz -dc ${file}`],
-  ['(\u00b5/\u00fd', (file) => `is compressed; unpack it with zstd -dc ${file}`],
-  ['BZh', (file) => `is compressed; unpack it with bzip2 -dc ${file}`],
+const BINARY_FORMATS: readonly (readonly [RegExp, (file: string) => string])[] = [
+  [/^LPKSHHRH/, (file) => `is a binary journal file; convert it with journalctl --file ${file} -o short-iso-precise`],
+  [/^\u00fd7zXZ/, (file) => `is compressed; unpack it with xz -dc ${file}`],
+  [/^\(\u00b5\/\u00fd/, (file) => `is compressed; unpack it with zstd -dc ${file}`],
+  [/^BZh/, (file) => `is compressed; unpack it with bzip2 -dc ${file}`],
+  [/^(?:[^\0]\0){4}/, (file) => `is UTF-16 without a byte order mark; convert it with iconv -f UTF-16LE ${file}`],
+  [/^(?:\0[^\0]){4}/, (file) => `is UTF-16 without a byte order mark; convert it with iconv -f UTF-16BE ${file}`],
 ]
 
 /**
@@ -50,7 +54,7 @@ async function* readTextChunks(input: AsyncIterable<Buffer>, file: string): Asyn
     first = Buffer.concat([first, next.value])
   }
   const header = first.toString('latin1', 0, 8)
-  const found = BINARY_FORMATS.find(([magic]) => header.startsWith(magic))
+  const found = BINARY_FORMATS.find(([magic]) => magic.test(header))
   if (found !== undefined) throw new BinaryFileError(found[1](file === '-' ? 'FILE' : file))
   async function* allChunks(): AsyncGenerator<Buffer> {
     if (first.length > 0) yield first
@@ -62,29 +66,18 @@ async function* readTextChunks(input: AsyncIterable<Buffer>, file: string): Asyn
     yield* unpacked
     return
   }
-  const utf16Encoding = detectUtf16(header)
-  if (utf16Encoding === undefined) yield* allChunks()
+  // PowerShell writes redirected output as UTF-16. `decodeText` would need the whole file at once.
+  const encoding = getBOMEncoding(first) ?? 'utf-8'
+  if (encoding === 'utf-8') yield* allChunks()
   else {
-    const decoder = new TextDecoder(utf16Encoding)
+    const decoder = new TextDecoder(encoding)
     for await (const chunk of allChunks()) yield Buffer.from(decoder.decode(chunk, { stream: true }))
   }
 }
 
-/** Detects UTF-16, which PowerShell uses for redirected output. */
-function detectUtf16(header: string): 'utf-16le' | 'utf-16be' | undefined {
-  if (header.startsWith('\u00ff\u00fe') || /^(?:[^\0]\0){4}$/.test(header)) return 'utf-16le'
-  return header.startsWith('\u00fe\u00ff') || /^(?:\0[^\0]){4}$/.test(header) ? 'utf-16be' : undefined
-}
-
 const NON_ASCII = /[\u0080-\u00ff]/
-const utf8Decoder = new TextDecoder('utf-8', { fatal: true })
 
-/** Decodes a line of raw bytes as UTF-8, falling back to Latin-1. */
+/** Decodes a line of raw bytes. Bytes that are not UTF-8 become U+FFFD. */
 export function decodeLine(line: string): string {
-  if (!NON_ASCII.test(line)) return line
-  try {
-    return utf8Decoder.decode(Buffer.from(line, 'latin1'))
-  } catch {
-    return line
-  }
+  return NON_ASCII.test(line) ? decodeText(Buffer.from(line, 'latin1')) : line
 }

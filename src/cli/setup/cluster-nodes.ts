@@ -15,6 +15,7 @@ import {
 } from '../../app/setup/cluster-discovery.ts'
 import { type ConfigurationDraft, findUnusedName } from '../../app/setup/draft.ts'
 import type { ProxmoxSettings } from '../../clients/proxmox/settings.ts'
+import { decodeText } from '../../config/text-encoding.ts'
 import { matchNodesToHosts } from '../../core/cluster/host-matching.ts'
 import { formatList } from '../../core/format.ts'
 import { isRecord } from '../../core/json.ts'
@@ -232,7 +233,7 @@ function ensureCaFile(
   clusterTls: TlsSettings | undefined,
 ): string {
   try {
-    if (clusterTls !== undefined && 'ca' in clusterTls && readFileSync(clusterTls.ca, 'utf8').includes(ca.trim()))
+    if (clusterTls !== undefined && 'ca' in clusterTls && decodeText(readFileSync(clusterTls.ca)).includes(ca.trim()))
       return clusterTls.ca
   } catch {
     // If the configured file is unreadable, create a new one, just as if it contained a different CA.

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises'
-import { decodeText } from '../../config/text-encoding.ts'
+import { type DecodedText, decodeTextStrictly } from '../../config/text-encoding.ts'
 import { readFileBounded } from '../../io/process/read-bounded.ts'
 import type { ExitStatus } from '../exit-codes.ts'
 import { readInput } from '../read-input.ts'
@@ -241,9 +241,9 @@ export class Dialogue {
     if (file === '-' && this.#hasReadStdin)
       throw new SetupAbortedError('usage', `${flag}: only one secret can come from standard input.`)
     this.#hasReadStdin ||= file === '-'
-    let text: string
+    let decoded: DecodedText
     try {
-      text = decodeText(
+      decoded = decodeTextStrictly(
         file === '-'
           ? await readInput(file, MAX_SECRET_BYTES)
           : readFileBounded(file, MAX_SECRET_BYTES, PIPE_TIMEOUT_MS),
@@ -256,7 +256,9 @@ export class Dialogue {
         `Could not read the file passed to ${flag} (${code}). Specify a file that contains the secret.`,
       )
     }
-    const secret = text.replace(/^\uFEFF|[\r\n]+$/g, '')
+    if (!decoded.ok)
+      throw new SetupAbortedError('usage', `Could not read the file passed to ${flag}: ${decoded.sentence}.`)
+    const secret = decoded.text.replace(/^\uFEFF|[\r\n]+$/g, '')
     if (secret === '') throw new SetupAbortedError('usage', `The file passed to ${flag} is empty.`)
     return secret
   }

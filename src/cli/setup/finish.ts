@@ -4,7 +4,6 @@ import { removePendingToken } from '../../app/setup/pending-token.ts'
 import { markFirstSetupFinished } from '../../app/setup/unfinished-first-setup.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import { findConfigurationRisks } from '../../config/risks/risks.ts'
-import { decodeConfigurationFile } from '../../config/text-encoding.ts'
 import { formatList } from '../../core/format.ts'
 import type { RiskCode } from '../../core/risk-catalog/catalog.ts'
 import { describeRisk } from '../../core/risk-catalog/risk.ts'
@@ -174,9 +173,6 @@ function showChanges(session: SetupSession, { previousConfiguration: before, exp
 }
 
 function warnOfLosses({ dialogue, draft, installation }: SetupSession): void {
-  const reread = decodeConfigurationFile(installation.encode(draft.text()))
-  if (!reread.ok)
-    throw new SetupAbortedError('configuration', `The changed file could not be read, because ${reread.sentence}.`)
   const endings = new Set(installation.original?.match(/\r\n?|\n/g))
   const losses = [
     ...(endings.size > 1 || endings.has('\r') ? ['its unusual line endings'] : []),

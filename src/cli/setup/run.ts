@@ -42,7 +42,8 @@ export async function runSetup(
   const conflict = findOptionConflict(onlyStep, options, skippedSteps)
   if (conflict !== undefined) return fail(cli, { exit: 'usage', sentence: conflict })
   const found = findInstallation(cli.globalOptions().config, cli.env)
-  if (!found.ok) return fail(cli, { exit: 'noPermission', sentence: found.sentence })
+  if (!found.ok)
+    return fail(cli, { exit: found.code === 'permission' ? 'noPermission' : 'configuration', sentence: found.sentence })
   const { installation } = found
   addServiceEnvironment(installation.file, cli.env)
   const overridingVariable = definedVariableNames(cli.env).find((name) => SETUP_BLOCKERS.includes(name))

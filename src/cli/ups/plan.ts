@@ -130,9 +130,11 @@ async function fetchSnapshot(client: Client): Promise<Result<{ snapshot: StateSn
 /** Reads a state snapshot from a file written by `state export`. */
 async function readSnapshotFile(file: string): Promise<Result<{ snapshot: StateSnapshot }, CliFailure>> {
   const { describeInputError, readInput } = await import('../read-input.ts')
-  const { decodeText } = await import('../../config/text-encoding.ts')
+  const { decodeTextStrictly } = await import('../../config/text-encoding.ts')
   try {
-    return await validateSnapshot(JSON.parse(decodeText(await readInput(file))), file)
+    const decoded = decodeTextStrictly(await readInput(file))
+    if (!decoded.ok) return { ok: false, exit: 'no', sentence: `Could not read ${file}: ${decoded.sentence}.` }
+    return await validateSnapshot(JSON.parse(decoded.text), file)
   } catch (error) {
     return { ok: false, exit: 'no', sentence: `Could not read ${file}: ${describeInputError(error)}.` }
   }

@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { Agent, request } from 'node:http'
 import type { Revealable } from '../../config/secret.ts'
+import { decodeText } from '../../config/text-encoding.ts'
 import { formatDurationText } from '../../core/format.ts'
 import { isRecord, parseJsonObject } from '../../core/json.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
@@ -125,10 +126,10 @@ export class EtcdGateway {
 async function createHttpsAgent({ caFile, certificateFile, keyFile }: GatewaySettings['tls'] = {}): Promise<Agent> {
   const [https, tls] = await Promise.all([import('node:https'), import('node:tls')])
   const [ca, cert, key] = [caFile, certificateFile, keyFile].map((file) =>
-    file === undefined ? undefined : readFileSync(file),
+    file === undefined ? undefined : decodeText(readFileSync(file)),
   )
   // Check whether the client certificate has expired, because etcd would only report "bad certificate".
-  const expiresAt = cert && new X509Certificate(cert).validToDate
+  const expiresAt = cert === undefined ? undefined : new X509Certificate(cert).validToDate
   if (expiresAt !== undefined && expiresAt.getTime() < Date.now())
     throw new Error(`${certificateFile} expired on ${expiresAt.toISOString().slice(0, 10)}`)
   return new https.Agent({ keepAlive: true, secureContext: tls.createSecureContext({ ca, cert, key }) })

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { decodeText } from '../../config/text-encoding.ts'
 import { isRecord, parseJsonObject } from '../../core/json.ts'
 import type { RegistryAccess } from './registry.ts'
 
@@ -7,7 +8,8 @@ import type { RegistryAccess } from './registry.ts'
 export function readDockerCredentials({ DOCKER_CONFIG, HOME = '/' }: NodeJS.ProcessEnv): RegistryAccess[] {
   let auths: unknown
   try {
-    auths = parseJsonObject(readFileSync(join(DOCKER_CONFIG || join(HOME, '.docker'), 'config.json'), 'utf8'))?.auths
+    const file = join(DOCKER_CONFIG || join(HOME, '.docker'), 'config.json')
+    auths = parseJsonObject(decodeText(readFileSync(file)))?.auths
   } catch {
     return []
   }

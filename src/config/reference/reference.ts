@@ -34,6 +34,9 @@ const INTRODUCTION = `The configuration is one YAML file. Without \`--config FIL
 A file with an error is rejected as a whole. \`proxmox-watchdog reload\` and \`SIGHUP\` reload the file; if it is invalid, the old
 configuration stays active. \`stateDirectory\`, \`history\`, \`log\`, \`pair\`, the HTTP listener and environment variables take effect only after a restart.
 
+Save this file and the files of secrets as UTF-8, or as UTF-16 with a byte order mark, which PowerShell writes. Other bytes are an
+error that names their line. They do no harm in a comment, but \`setup\` does not edit a file that has any.
+
 **duration**: a number with a unit, such as \`500ms\`, \`30s\`, \`10m\`, \`2h\`, \`90d\` or \`1h30m\`.
 **secret**: \`{ env: NAME }\` or \`{ file: PATH }\`, never the value itself. It is read on each use and never displayed.
 Byte order marks and surrounding line breaks are ignored. Leading and trailing spaces are kept in a password

@@ -1,7 +1,13 @@
 import { isRecord } from '../../core/json.ts'
 import { createRisk } from '../../core/risk-catalog/risk.ts'
 import { arrayOrEmpty } from '../path.ts'
-import { collectSecrets, findSecretProblem, MissingSecretError, type Secret } from '../secret.ts'
+import {
+  collectSecrets,
+  findSecretProblem,
+  MissingSecretError,
+  type Secret,
+  UndecodableSecretError,
+} from '../secret.ts'
 import { configuredComponents, type RiskRule } from './rule.ts'
 
 const WORLD_WRITABLE_BIT = 0o002
@@ -33,6 +39,7 @@ export const missingSecretRisk: RiskRule = (configuration, { revealSecrets = fal
         return []
       } catch (error) {
         if (!(error instanceof MissingSecretError)) throw error
+        if (error instanceof UndecodableSecretError) return []
         const sentence = `The ${path} for ${name} is missing: ${error.message}.`
         const envHint = 'env' in secret.source ? ` as a line \`${secret.source.env}=...\`, without \`export\`` : ''
         const remedy = `Set it on the watchdog’s machine, in the systemd unit or its environment file${envHint}.`
@@ -62,6 +69,7 @@ function inspectSecret(secret: Secret): ReturnType<typeof findSecretProblem> {
   try {
     return findSecretProblem(secret.reveal(), secret.form)
   } catch (error) {
+    if (error instanceof UndecodableSecretError) return error.problem
     if (error instanceof MissingSecretError) return undefined
     throw error
   }

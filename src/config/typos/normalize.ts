@@ -16,8 +16,6 @@ const CODE_FENCE_LINE = /^\s*(?:```|~~~)[\w-]*\s*$/
  */
 export function normalizePastedText(text: string): string {
   const normalized = text
-    // Remove NUL bytes. They appear when UTF-16 text has no byte order mark and is decoded as UTF-8.
-    .replaceAll('\0', '')
     .replaceAll(/\r\n?|[\u0085\u2028\u2029]/g, '\n')
     .replaceAll(INVISIBLE_CHARACTERS, '')
     .replaceAll(UNICODE_SPACES, ' ')

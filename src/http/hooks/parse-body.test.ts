@@ -83,16 +83,41 @@ describe('the body of a hook', () => {
 
   it.each([
     ['UTF-16 with a mark', Buffer.from('\uFEFF{"a":"ü"}', 'utf16le'), {}],
-    ['UTF-16 without one', Buffer.from('{"a":"ü"}', 'utf16le'), {}],
+    ['UTF-16 that says so', Buffer.from('{"a":"ü"}', 'utf16le'), { type: 'a/b; charset=utf-16' }],
     ['UTF-16 the other way round', Buffer.from('\uFEFF{"a":"ü"}', 'utf16le').swap16(), {}],
-    ['Latin-1', Buffer.from('{"a":"ü"}', 'latin1'), {}],
     ['Latin-1 that says so', Buffer.from('{"a":"ü"}', 'latin1'), { type: 'application/json; charset=ISO-8859-1' }],
-    ['Latin-1 that calls itself UTF-8', Buffer.from('{"a":"ü"}', 'latin1'), { type: 'text/plain; charset="utf-8"' }],
     ['a code page', Buffer.from([0x7b, 0x22, 0x61, 0x22, 0x3a, 0x22, 0x81, 0x22, 0x7d]), { type: 'a/b;charset=cp866' }],
     ['UTF-8 in an unknown one', Buffer.from('{"a":"ü"}'), { type: 'a/b; charset=klingon' }],
+    ['UTF-8 in one that decodes to nothing', Buffer.from('{"a":"ü"}'), { type: 'a/b; charset=iso-2022-kr' }],
+    ['UTF-8 that calls itself UTF-16', Buffer.from('{"a":"ü"}'), { type: 'a/b; charset=utf-16' }],
+    ['a form in Latin-1', Buffer.from('a=%FC'), { type: 'a/b; charset=ISO-8859-1' }],
+    ['an unescaped form in Latin-1', Buffer.from('a=ü', 'latin1'), { type: 'a/b; charset=ISO-8859-1' }],
+    ['a form in UTF-16', Buffer.from('a=%C3%BC', 'utf16le'), { type: 'a/b; charset=utf-16' }],
     ['a compressed one', gzipSync('{"a":"ü"}'), { encoding: 'gzip' }],
   ])('a body in %s is decoded correctly', (name, bytes, form) => {
     expect(parseBody(bytes, form)).toMatchObject({ ok: true, value: { a: name === 'a code page' ? 'Б' : 'ü' } })
+  })
+
+  it('a form follows a charset in which the second byte of a character may be ASCII', () => {
+    expect(parseBody(Buffer.from('a=%83e%83X%83g+100%'), { type: 'a/b; charset=Shift_JIS' })).toMatchObject({
+      value: { a: 'テスト 100%' },
+    })
+  })
+
+  it.each([
+    ['JSON', '{"a":"Küche"}', {}],
+    ['JSON that calls itself UTF-8', '{"a":"Küche"}', { type: 'text/plain; charset="utf-8"' }],
+    ['a form', 'a=K%FCche', {}],
+  ])('undeclared Latin-1 loses only its special characters: %s', (_, text, form) => {
+    expect(parseBody(Buffer.from(text, 'latin1'), form)).toMatchObject({ ok: true, value: { a: 'K\uFFFDche' } })
+  })
+
+  it('undeclared UTF-16 without a mark is named as the cause, and its text stays readable', () => {
+    expect(parseBody(Buffer.from('{"title":"Disk full"}', 'utf16le'))).toEqual({
+      ok: false,
+      sentence: expect.stringContaining('UTF-16 without a byte order mark'),
+      text: '{"title":"Disk full"}',
+    })
   })
 
   it('a binary body does not make the parser throw', () => {

@@ -1,5 +1,5 @@
-import { isUtf8 } from 'node:buffer'
 import { unzipSync } from 'node:zlib'
+import { legacyHookDecode, normalizeEncoding } from '@exodus/bytes/encoding.js'
 import { parseJson } from '../../core/json.ts'
 import type { Failure, Result } from '../../core/result.ts'
 
@@ -21,15 +21,21 @@ const ESCAPES_REPAIRED_NOTE =
 const SYNTAX_REPAIRED_NOTE =
   'the body was not valid JSON and was repaired: it contained non-standard quotes, a trailing comma or unquoted words'
 
+const NUL_BYTES_MESSAGE =
+  'The body has NUL bytes, so it may be UTF-16 without a byte order mark. Send UTF-8, or declare the charset in Content-Type.'
+
 /**
  * Parses a body as JSON, regardless of its content type, and falls back to form fields. Invalid JSON is repaired if
  * possible, for example when a template has inserted unescaped text. Error messages never quote the body.
  *
  * The nesting depth is checked first, because parsing a few megabytes of brackets would allocate millions of arrays.
  */
-export function parseBody(bytes: Buffer, bodyEncoding: BodyEncoding = {}): ParsedBody {
-  const text = decodeBodyText(bytes, bodyEncoding)
-  const parseFailure = (sentence: string) => ({ ok: false, sentence, text }) as const
+export function parseBody(rawBytes: Buffer, { type = '', encoding = '' }: BodyEncoding = {}): ParsedBody {
+  const bytes = /gzip|deflate/i.test(encoding) ? decompress(rawBytes) : rawBytes
+  const charset = selectCharset(type, bytes)
+  const text = legacyHookDecode(bytes, charset)
+  // NUL bytes between the letters would make the forwarded text unreadable, and hide its secrets from redaction.
+  const parseFailure = (sentence: string) => ({ ok: false, sentence, text: text.replaceAll('\0', '') }) as const
   if (text.trim() === '') {
     return parseFailure('The body is empty. A redirect can drop the body of a POST, so send it to the final URL.')
   }
@@ -42,8 +48,9 @@ export function parseBody(bytes: Buffer, bodyEncoding: BodyEncoding = {}): Parse
     const lenientValue =
       text.length <= MAX_LENIENT_PARSE_LENGTH && /^\s*[[{]/.test(text) ? parseJson(toStrictJson(text)) : undefined
     if (lenientValue !== undefined) return { ok: true, value: lenientValue, notes: [SYNTAX_REPAIRED_NOTE], text }
-    const fields = parseMultipart(text, bodyEncoding.type) ?? parseUrlEncoded(text)
+    const fields = parseMultipart(text, type) ?? parseUrlEncoded(text, charset)
     if (fields !== undefined) return { ok: true, value: fields, notes: [], text }
+    if (text.includes('\0')) return parseFailure(NUL_BYTES_MESSAGE)
     const position = /at position (\d+)/.exec((error as Error).message)?.[1]
     return parseFailure(
       `The body is not JSON${position === undefined ? '' : ` (at character ${Number(position) + 1})`}.`,
@@ -121,7 +128,7 @@ function toStrictJson(text: string): string {
 }
 
 /** Parses the fields of `multipart/form-data`, as `curl --form` sends them. */
-function parseMultipart(text: string, type = ''): Readonly<Record<string, unknown>> | undefined {
+function parseMultipart(text: string, type: string): Readonly<Record<string, unknown>> | undefined {
   const boundary = /^multipart\/form-data\b.*\bboundary="?([^";]+)/i.exec(type)?.[1]
   if (boundary === undefined) return undefined
   const fields = text.split(`--${boundary}`).flatMap((part) => {
@@ -138,10 +145,27 @@ const FORM_FIELD_PATTERN = /^([\w.-]{1,60})(?:\[([\w.-]{1,60})\])?=/
  * Parses a URL-encoded form, such as `title=Disk+full&labels[host]=nas`. The form may also consist of a single
  * `payload` field that contains JSON.
  */
-function parseUrlEncoded(text: string): Readonly<Record<string, unknown>> | undefined {
+function parseUrlEncoded(text: string, charset: string): Readonly<Record<string, unknown>> | undefined {
   const parts = text.trim().split('&')
   if (!parts.every((part) => FORM_FIELD_PATTERN.test(part.replace(/%5B/i, '[').replace(/%5D/i, ']')))) return undefined
-  return nestFormFields(new URLSearchParams(text.trim()))
+  return nestFormFields(
+    parts.map((part) => {
+      const [name = '', ...value] = part.split('=')
+      return [decodeFormText(name, charset), decodeFormText(value.join('='), charset)] as const
+    }),
+  )
+}
+
+/**
+ * Decodes the escapes of a form field, which `URLSearchParams` would always read as UTF-8. The ASCII text next to an
+ * escape is decoded with it, because it may be the second byte of a character. Forms never escape UTF-16 (URL Standard).
+ */
+function decodeFormText(text: string, charset: string): string {
+  const escapeCharset = charset.startsWith('utf-16') ? 'utf-8' : charset
+  return text.replaceAll('+', ' ').replaceAll(/%[ -~]+/g, (escaped) => {
+    const bytes = escaped.replaceAll(/%([0-9a-f]{2})/gi, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16)))
+    return legacyHookDecode(Buffer.from(bytes, 'latin1'), escapeCharset)
+  })
 }
 
 /** Builds an object from form fields, so that `labels[host]` becomes the `host` property of `labels`. */
@@ -169,38 +193,13 @@ export type BodyEncoding = { readonly type?: string | undefined; readonly encodi
 const MAX_DECOMPRESSED_BYTES = 16 * 1024 * 1024
 
 /**
- * Decodes a body to text and removes its byte order mark. Windows scripts often send UTF-16 and older scripts send
- * Latin-1, usually without declaring the charset.
- *
- * UTF-16 is detected from the bytes. Otherwise the declared charset is tried. If decoding fails, the function falls
- * back to UTF-8 and finally to Windows-1252, which can decode any byte.
+ * Returns the declared charset, or UTF-8 if there is none or it would destroy the whole body. That is so for an unknown
+ * label, for those that the Encoding Standard maps to `replacement`, and for UTF-16 on a body without any zero byte.
  */
-function decodeBodyText(rawBytes: Buffer, { type = '', encoding = '' }: BodyEncoding): string {
-  const bytes = /gzip|deflate/i.test(encoding) ? decompress(rawBytes) : rawBytes
-  const declaredCharset = /charset\s*=\s*"?([\w:.-]+)/i.exec(type)?.[1]
-  const charset =
-    detectUtf16(bytes) ??
-    (declaredCharset === undefined || /^utf-?8$/i.test(declaredCharset) ? undefined : declaredCharset)
-  const decoded = charset === undefined ? undefined : tryDecode(bytes, charset)
-  if (decoded !== undefined) return decoded
-  return isUtf8(bytes) ? bytes.toString('utf8').replace(/^\uFEFF/, '') : (tryDecode(bytes, 'windows-1252') ?? '')
-}
-
-/** Detects UTF-16 by its byte order mark, or by the zero byte next to each ASCII character. */
-function detectUtf16(bytes: Buffer): string | undefined {
-  const [first, second] = bytes
-  if (bytes.length < 2 || first === undefined || second === undefined) return undefined
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le'
-  return (first === 0xfe && second === 0xff) || (first === 0 && second !== 0) ? 'utf-16be' : undefined
-}
-
-/** Decodes the bytes. Returns undefined if the charset is unknown or the bytes are invalid in it. */
-function tryDecode(bytes: Buffer, charset: string): string | undefined {
-  try {
-    return new TextDecoder(charset, { fatal: true }).decode(bytes)
-  } catch {
-    return undefined
-  }
+function selectCharset(type: string, bytes: Buffer): string {
+  const charset = normalizeEncoding(/charset\s*=\s*"?([\w:.-]+)/i.exec(type)?.[1] ?? 'utf-8')
+  if (charset === null || charset === 'replacement') return 'utf-8'
+  return charset.startsWith('utf-16') && !bytes.includes(0) ? 'utf-8' : charset
 }
 
 function decompress(bytes: Buffer): Buffer {

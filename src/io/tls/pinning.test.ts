@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { LAB_CERTIFICATE } from '../../lab/servers/certificate.ts'
 import { loadPin, tlsSchema } from './pinning.ts'
 
 let dir: string
@@ -24,6 +25,11 @@ describe('settings', () => {
       expect(tlsSchema().safeParse(settings).success).toBe(false)
     }
   })
+})
+
+test('a CA file that PowerShell has saved as UTF-16 is read', () => {
+  writeFileSync(join(dir, 'ca.pem'), `\uFEFF${LAB_CERTIFICATE.replaceAll('\n', '\r\n')}`, 'utf16le')
+  expect(loadPin({ ca: join(dir, 'ca.pem') }).ok).toBe(true)
 })
 
 describe('an unusable CA file', () => {

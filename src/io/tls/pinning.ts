@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import type { SecureContext, TLSSocket } from 'node:tls'
 import { z } from 'zod'
+import { decodeText } from '../../config/text-encoding.ts'
 import type { Result } from '../../core/result.ts'
 
 const FINGERPRINT_PATTERN = /^[0-9a-f]{2}(?::?[0-9a-f]{2}){31}$/i
@@ -76,9 +77,9 @@ export function loadPin(settings: TlsSettings): LoadPinResult {
 }
 
 function loadCa(path: string): LoadPinResult {
-  let pem: Buffer
+  let pem: string
   try {
-    pem = readFileSync(path)
+    pem = decodeText(readFileSync(path))
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? 'UNKNOWN'
     return { ok: false, sentence: `could not read the CA file ${path} (${code})` }
@@ -98,7 +99,7 @@ function loadCa(path: string): LoadPinResult {
  * Creates a TLS context that trusts `ca`. `node:tls` is loaded lazily, because this file is imported for its schema
  * even if the configuration does not use TLS.
  */
-function createContextWithCa(ca: Buffer | Buffer[]): SecureContext {
+function createContextWithCa(ca: string | string[]): SecureContext {
   return process.getBuiltinModule('node:tls').createSecureContext({ ca, ecdhCurve: CURVES })
 }
 

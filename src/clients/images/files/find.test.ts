@@ -159,6 +159,7 @@ test('a file that is broken or too large is named, and the others are read', () 
     'b.yaml': Buffer.alloc(MAX_FILE_BYTES + 1),
     'c.yaml': `image: ${'['.repeat(20_000)}`,
     'd.yaml': pod('d'),
+    'e.yaml': Buffer.from(pod('e'), 'utf16le'),
   }
   expect(search(folderWith(files))).toMatchObject({
     found: [{ text: 'd' }],
@@ -166,6 +167,7 @@ test('a file that is broken or too large is named, and the others are read', () 
       { place: 'a.yaml', why: 'Line 1 is not valid YAML.' },
       { place: 'b.yaml', why: 'The file is larger than 8 MiB.' },
       { place: 'c.yaml' },
+      { place: 'e.yaml', why: expect.stringContaining('UTF-16 without a byte order mark') },
     ],
   })
 })

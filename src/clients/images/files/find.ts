@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
-import { decodeText } from '../../../config/text-encoding.ts'
+import { decodeText, describeNulBytes } from '../../../config/text-encoding.ts'
 import type { ProblemWithLocation } from '../../../core/images/types.ts'
 import { readFileBounded } from '../../../io/process/read-bounded.ts'
 import { joinReference, splitReference } from '../reference.ts'
@@ -84,6 +84,11 @@ export function findImages(
       const text = isParsed ? readTextFile(path) : readTextOrEmpty(path)
       mentions.set(name, scanForImageMentions(text))
       if (!isParsed) return
+      const encodingError = describeNulBytes(text.split('\n'))
+      if (encodingError !== undefined) {
+        readErrors.push({ place: name, why: `Could not read this file: ${encodingError}.` })
+        return
+      }
       const parsed = isDockerfile(base)
         ? { ok: true as const, uses: findDockerfileImages(text) }
         : scanYamlFile(path, text, readWithinSources)
