@@ -16,8 +16,8 @@ export type RemedyTarget = {
 export type Remedy = {
   readonly order: GuestRemedy
   readonly target: RemedyTarget
-  /** What its message has said that it interrupts. A key that was stored by 0.9.0 has named nothing. */
-  readonly named?: readonly Interruption[]
+  /** What its message has said that it interrupts. */
+  readonly named: readonly Interruption[]
 }
 
 /** An offer is the order behind a button. It lives for as long as one of its `incidents` fires. */

@@ -103,7 +103,7 @@ function findRemedy(context: OfferContext): RemedyOffer | undefined {
   const order = chooseGuestRemedy(guest, facts, site.state)
   if (order === undefined) return undefined
   const target = { cluster: facts.model.cluster, guest: guest.id, node: guest.node, identity: toIdentity(guest) }
-  const offer = { order, target, incidents: failures.map(({ id }) => id) }
+  const offer = { order, target, named: [], incidents: failures.map(({ id }) => id) }
   const wasTried = keys.some((key) => key.usedMs !== undefined && isUsedUpBy(offer, key.offer))
   return wasTried ? undefined : offer
 }

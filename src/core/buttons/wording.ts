@@ -53,7 +53,7 @@ function rewordAlert(alert: MessageAlert, reword: (lines: readonly string[]) => 
 }
 
 function rewordLines(lines: readonly string[], choice: RemedyChoice): readonly string[] {
-  const { order, named = [] } = choice.offer
+  const { order, named } = choice.offer
   const label = formatLabel(order)
   if (!choice.isOffered)
     return choice.reason === undefined

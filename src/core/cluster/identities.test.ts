@@ -112,9 +112,9 @@ describe.each([
     expect(play(days([107], [107, 900], [107], [207])).changes).toEqual(['qemu/107>qemu/207'])
   })
 
-  it('nothing moves between two guests that an earlier version had stored', () => {
-    const identity = play(days([107])).identities.guests['qemu/107']?.identity
-    expect(play(days([107]), [], { 'qemu/107': { identity }, 'qemu/900': { identity } }).changes).toEqual([])
+  it('nothing moves between two guests whose order is unknown', () => {
+    const guest = { identity: play(days([107])).identities.guests['qemu/107']?.identity, listedSinceMs: 0 }
+    expect(play(days([107]), [], { 'qemu/107': guest, 'qemu/900': guest }).changes).toEqual([])
   })
 
   it('a copy that replaces its original gets only the rules that are older than the copy', () => {

@@ -25,7 +25,7 @@ type GuestIdentity = { readonly name?: string; readonly ids: readonly string[]; 
 type KnownGuest = {
   /** Undefined until the guest's configuration has been read. */
   readonly identity?: GuestIdentity
-  /** When the guest appeared under this ID. Version 0.4.0 did not store this. */
+  /** When the guest appeared under this ID. It is undefined if only an ignore rule has named the guest. */
   readonly listedSinceMs?: number
   /**
    * Set once the guest has existed beside a copy or its original. A rule that is made then means only one of the two.
@@ -142,7 +142,7 @@ function updateGuests(
   for (const guest of guests) {
     const [known = {}, identity] = [before[guest.id], identifyGuest(guest)]
     const { missingSinceMs, ...present } = known
-    const isNew = missingSinceMs !== undefined || (known.identity === undefined && known.listedSinceMs === undefined)
+    const isNew = missingSinceMs !== undefined || known.listedSinceMs === undefined
     const listedSinceMs = isNew ? at.wallMs : known.listedSinceMs
     if (identity === undefined) after[guest.id] = { ...known, listedSinceMs }
     else if (isSameGuest(known, identity)) after[guest.id] = { ...present, identity, listedSinceMs }

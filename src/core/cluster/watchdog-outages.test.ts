@@ -6,7 +6,6 @@ const event = (minute: number, code: Event['code'], sentence = '', host = 'pve1'
   ({ at: { wallMs: minute * 60_000, bootId: 'b', monoMs: 0 }, code, sentence, host, severity: 'info' }) as Event
 const sent = (action: string): Event => ({ ...event(0, 'update-progress'), facts: { action } })
 const REBOOT = sent('reboot')
-const RELEASED_REBOOT = event(0, 'update-progress', 'Updating pve1: reboot pve1.')
 
 test.each<[string, Event[], number, string | undefined]>([
   ['during a power cycle', [event(0, 'cycle-begun'), event(15, 'host-recovered')], 5, 'was power-cycling pve1'],
@@ -16,7 +15,6 @@ test.each<[string, Event[], number, string | undefined]>([
   ['during the cycle of another host', [event(0, 'cycle-begun', '', 'pve2')], 5, undefined],
   ['in a power failure', [event(0, 'power-node-shutting-down')], 600, 'had shut pve1 down because of a power failure'],
   ['during the reboot of an update', [REBOOT], 3, 'was rebooting pve1 for an update'],
-  ['during a reboot that a released version logged', [RELEASED_REBOOT], 3, 'was rebooting pve1 for an update'],
   ['during the test of a hardware timer', [sent('timer-test')], 3, 'was rebooting pve1 for an update'],
   ['during an upgrade', [sent('upgrade')], 3, undefined],
   ['long after a reboot that no round saw', [REBOOT], 60, undefined],

@@ -1,4 +1,3 @@
-import { isUpdateReboot } from '../state/released-text.ts'
 import type { Event } from '../state/types.ts'
 
 /**
@@ -14,12 +13,13 @@ const MAX_REBOOT_MS = 1_800_000
 const HOST_ONLINE_EVENT_CODES: ReadonlySet<string> = new Set(['host-up', 'host-recovered', 'power-node-back'])
 
 function describeWatchdogAction(event: Event): string | undefined {
-  const { code, host } = event
+  const { code, host, facts } = event
   if (code === 'cycle-begun') return `was power-cycling ${host}`
   if (code === 'switched-off') return `had switched ${host} off`
   if (code === 'host-shut-down') return `was leaving ${host} off after a clean shutdown`
   if (code === 'power-node-shutting-down') return `had shut ${host} down because of a power failure`
-  if (isUpdateReboot(event)) return `was rebooting ${host} for an update`
+  if (code === 'update-progress' && (facts?.action === 'reboot' || facts?.action === 'timer-test'))
+    return `was rebooting ${host} for an update`
   return undefined
 }
 

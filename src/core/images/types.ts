@@ -48,7 +48,7 @@ export type ProblemWithLocation = { readonly place: string; readonly why: string
 
 export type ImageReport = {
   readonly images: readonly CheckedImage[]
-  /** Undefined if the check failed as a whole, or was stored by an earlier release. */
+  /** Undefined if the check failed as a whole. */
   readonly containers?: readonly CheckedContainer[]
   /** The references that were not checked, such as templates. */
   readonly skipped: readonly ProblemWithLocation[]

@@ -43,7 +43,7 @@ export type DryRunHistory = {
   readonly watchedMs: number
   readonly cycles: readonly HeldCycle[]
   readonly repairs: readonly { readonly atMs: number; readonly guest: string }[]
-  /** The power failures in which a shutdown was due. `targets` is empty in the events of older versions. */
+  /** The power failures in which a shutdown was due. `targets` is empty if the event has no facts. */
   readonly shutdowns: readonly {
     readonly atMs: number
     readonly targets: readonly string[]

@@ -131,7 +131,7 @@ export type ProblemBase = {
   readonly due?: ExpectedEvent
   /** Tells the operator what to do, or why the watchdog will not act. If set, the problem needs an operator. */
   readonly action?: string
-  /** `action` as a value, if it is the advice for a blocked host. Rows that were stored by 0.8.0 have only the text. */
+  /** `action` as a value, if it is the advice for a blocked host. */
   readonly advice?: Advice
   readonly sinceMs: number
   readonly host?: string

@@ -1,7 +1,6 @@
 import { assert, expect, test } from 'vitest'
 import type { Silence } from '../alert-catalog/types.ts'
 import { createIgnoreFilter } from '../alerts/routing/ignoring.ts'
-import { parseSilence } from '../alerts/routing/muting.ts'
 import { createRisk, getRiskId, type Risk, type RiskDetails } from '../risk-catalog/risk.ts'
 import { buildAcceptance, markAccepted } from './acceptance.ts'
 
@@ -35,8 +34,4 @@ test('accepting a risk ignores its own alerts and no others', () => {
   const rule = accept(riskWith({ alerts: [labels('a', '1')] }), riskWith({ alerts: [labels('b', '2')] }))
   const isIgnored = createIgnoreFilter([rule, accept(riskWith())])
   expect([labels('a', '1'), labels('b', '2'), labels('a', '2')].map(isIgnored)).toEqual([true, true, false])
-})
-
-test('an accepted risk is no valid silence, so an older version mutes nothing because of it', () => {
-  expect(parseSilence(accept(riskWith({ subjects: ['a!=b'] })))).toBeUndefined()
 })

@@ -102,7 +102,7 @@ export class GuestRemedyService implements GuestRemedies {
   }
 }
 
-function refuseUnnamed({ named = [] }: Remedy, warnings: readonly OrderWarning[]): CodedFailure | undefined {
+function refuseUnnamed({ named }: Remedy, warnings: readonly OrderWarning[]): CodedFailure | undefined {
   const warning = findUnnamedWarning(warnings, named)
   if (warning === undefined) return undefined
   const advice = warning.code === 'unread' ? 'Press again in a minute.' : 'To go ahead anyway, use the watchdog’s page.'

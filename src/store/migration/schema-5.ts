@@ -1,6 +1,9 @@
 import type { DatabaseSync } from 'node:sqlite'
-import { parseJson } from '../../core/json.ts'
+import { parseJson, parseJsonObject } from '../../core/json.ts'
 import { convertMatchers } from '../../core/migration/alerts.ts'
+import { convertAnnotations, convertEvent, LOOPED_BACK_NOTES, NO_CHANNEL_ERROR } from '../../core/migration/history.ts'
+import type { FindAlert } from '../../core/migration/problems.ts'
+import { convertRecord } from '../../core/migration/records.ts'
 import { convertRow } from '../../core/migration/state.ts'
 import type { Edit } from './edit.ts'
 import { removeOldSecrets } from './secrets.ts'
@@ -11,7 +14,13 @@ import { removeOldSecrets } from './secrets.ts'
 /** Lists the edits that follow 0005-one-shape.sql. Throws SQLite errors. */
 export function planSchema5(database: DatabaseSync): Edit[] {
   const addFacts: Edit[] = hasFactsColumn(database) ? [] : [['alter table event add column facts text']]
-  return [...addFacts, ...planEntities(database), ...planSilences(database)]
+  return [
+    ...addFacts,
+    ...planEntities(database),
+    ...planSilences(database),
+    ...planRecords(database),
+    ...planHistory(database),
+  ]
 }
 
 /**
@@ -62,4 +71,62 @@ function planSilences(database: DatabaseSync): Edit[] {
     const sql = 'update silence set matchers = ?, is_ignore_rule = 1, risk = ? where id = ?'
     return isIgnoreRule ? [[sql, JSON.stringify(matchers), JSON.stringify(risk) ?? null, id]] : []
   })
+}
+
+function planRecords(database: DatabaseSync): Edit[] {
+  const select = database.prepare("select labels, annotations from incident where id = ? and source = 'own'")
+  const findAlert: FindAlert = (id) => {
+    const { labels, annotations } = select.get(id) ?? {}
+    const name = parseJsonObject(String(labels))?.alertname
+    const summary = parseJsonObject(String(annotations))?.summary
+    return typeof name === 'string' && typeof summary === 'string' ? { name, summary } : undefined
+  }
+  const rows = database.prepare('select id, kind, key, value as json from kept').all()
+  return (rows as { id: number; kind: string; key: string; json: string }[]).flatMap(({ id, kind, key, json }) =>
+    planJson('update kept set value = ? where id = ?', id, json, (value) => convertRecord(kind, key, value, findAlert)),
+  )
+}
+
+/** The history can be large, so only the rows that may change are read. */
+function planHistory(database: DatabaseSync): Edit[] {
+  const namesGuest = (column: string) => `(instr(${column}, '(qemu/') > 0 or instr(${column}, '(lxc/') > 0)`
+  const incidents = database
+    .prepare(`select id, annotations as json from incident where source = 'own' and ${namesGuest('annotations')}`)
+    .all() as { id: number; json: string }[]
+  const events = database
+    .prepare(
+      `select id, code, host, sentence from event where ${hasFactsColumn(database) ? 'facts is null' : 'true'}
+       and (code = 'update-progress' or ${namesGuest('sentence')})`,
+    )
+    .all() as { id: number; code: string; host: string | null; sentence: string }[]
+  const { channel, oldBeginning, newCode } = NO_CHANNEL_ERROR
+  return [
+    ...incidents.flatMap(({ id, json }) =>
+      planJson('update incident set annotations = ? where id = ?', id, json, convertAnnotations),
+    ),
+    ...events.flatMap((event): Edit[] => {
+      const { sentence, facts } = convertEvent(event)
+      if (sentence === event.sentence && facts === undefined) return []
+      return [
+        ['update event set sentence = ?, facts = ? where id = ?', sentence, JSON.stringify(facts) ?? null, event.id],
+      ]
+    }),
+    [
+      "update timeline set sentence = ? where kind = 'note' and sentence = ?",
+      LOOPED_BACK_NOTES.new,
+      LOOPED_BACK_NOTES.old,
+    ],
+    [
+      'update delivery set error_code = ? where channel = ? and instr(error_sentence, ?) = 1',
+      newCode,
+      channel,
+      oldBeginning,
+    ],
+  ]
+}
+
+/** `sql` takes the new JSON and the ID. A value that does not change is not written. */
+function planJson(sql: string, id: number, json: string, convert: (value: unknown) => unknown): Edit[] {
+  const converted = JSON.stringify(convert(parseJson(json))) ?? json
+  return converted === json ? [] : [[sql, converted, id]]
 }

@@ -1,7 +1,6 @@
 import { expect } from 'vitest'
 import type { MessageAlert } from '../../../src/core/alerts/message.ts'
 import { formatPastSummary, stripClusterName } from '../../../src/core/problems/format.ts'
-import { withShortGuestNames } from '../../../src/core/state/released-text.ts'
 import { THREE_NODES } from '../together/night.ts'
 import { MINUTE_MS, Site } from '../together/site.ts'
 import { type Arrival, Audience, settingsWith } from './audience.ts'
@@ -50,8 +49,7 @@ function names({ text, message }: Arrival, { summary, description, labels }: Mes
   if (text.includes(`storage ${labels.storage} is inactive on every`)) return true
   // A cluster of two nodes has its loss of quorum worded for the survivor.
   if (labels.alertname === 'PveQuorumLost' && /\S+ has no quorum without \S+, so/.test(text)) return true
-  const plain = (words: string) =>
-    stripClusterName(withShortGuestNames(words), labels.cluster ?? '').replaceAll('`', '')
+  const plain = (words: string) => stripClusterName(words, labels.cluster ?? '').replaceAll('`', '')
   // Failed backups with the same reason share a sentence.
   const [, guest, reason] = /^The last backup of (\S+ \(\d+\)).*( failed: .*)/.exec(plain(description)) ?? []
   if (guest !== undefined && text.split('\n').some((line) => line.includes(guest) && line.endsWith(reason ?? '')))

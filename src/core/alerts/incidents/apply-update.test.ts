@@ -203,7 +203,9 @@ describe('a built-in alert that comes back from Alertmanager', () => {
   })
 
   test('an echo from Alertmanager is noted in the timeline once', () => {
-    const story = [{ incident: 7, atMs: 1, kind: 'note' as const, sentence: 'It came back by Alertmanager.' }]
+    const story = [
+      { incident: 7, atMs: 1, kind: 'note' as const, sentence: 'Alertmanager has received it and sent it back.' },
+    ]
     expect(taken(back, { firing: incident(), story })).toMatchObject([{ lines: [] }])
   })
 

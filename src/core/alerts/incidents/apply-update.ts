@@ -1,6 +1,5 @@
 import { severityRank } from '../../alert-catalog/severity.ts'
 import type { AlertNote, AlertSource, AlertUpdate, Incident, TimelineEntry } from '../../alert-catalog/types.ts'
-import { FORMER_LOOPED_BACK_NOTE } from '../../state/released-text.ts'
 import { describeResolution, getAlertSummary, type IncidentChange, newIncident, type TimelineLine } from './incident.ts'
 
 /** The stored incidents for a fingerprint: the one that is firing, and the most recent one in any state. */
@@ -216,9 +215,7 @@ export function applyLoopedBackAlert(
   existing: Incident,
   timeline: readonly TimelineEntry[],
 ): IncidentChange {
-  const hasNote = timeline.some(
-    ({ kind, sentence }) => kind === 'note' && [LOOPED_BACK_NOTE, FORMER_LOOPED_BACK_NOTE].includes(sentence),
-  )
+  const hasNote = timeline.some(({ kind, sentence }) => kind === 'note' && sentence === LOOPED_BACK_NOTE)
   const matchesIncident = update.status === existing.status && update.startsMs === existing.startsMs
   return {
     incident: existing,

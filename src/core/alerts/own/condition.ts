@@ -11,7 +11,6 @@ import type { PowerOperation } from '../../state/features/power.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
 import type { DevicePolicy, HostPolicy } from '../../state/policy.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
-import { getAlertFacts } from '../../state/released-text.ts'
 import { listOperations } from '../../state/rows.ts'
 import type { State } from '../../state/types.ts'
 import type { Instant } from '../../time.ts'
@@ -67,7 +66,7 @@ export function createExplicitCondition(summary: ObservedAlert['summary'], resol
   return {
     hasInputChanged: () => false,
     evaluate: (_context, _subject, record) => (isRaised(record) ? 'holds' : 'over'),
-    summary: (_context, subject, { raised }) => summary(subject, getAlertFacts(subject, raised), raised?.labels ?? {}),
+    summary: (_context, subject, { raised }) => summary(subject, raised?.facts ?? {}, raised?.labels ?? {}),
     describe: (_context, _subject, record) => getRaisedAlertDescription(record),
     describeResolution: (_context, _subject, record) =>
       isRaised(record) ? resolution : getRaisedAlertDescription(record) || resolution,

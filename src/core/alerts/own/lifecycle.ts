@@ -91,8 +91,7 @@ export function raiseAlert(
 
 /** Each text costs a write. The checks limit their own, and for other alerts a new figure is not enough. */
 function isNewText(name: ConditionAlertName, stored: NonNullable<AlertRecord['raised']>, sentence: string): boolean {
-  // An earlier release stored the facts of a check only in the sentence.
-  if (isCheckAlert(name)) return stored.facts !== undefined && stored.sentence !== sentence
+  if (isCheckAlert(name)) return stored.sentence !== sentence
   return withoutFigures(stored.sentence) !== withoutFigures(sentence)
 }
 

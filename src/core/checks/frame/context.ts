@@ -1,5 +1,4 @@
 import type { ClusterModel } from '../../cluster/model-types.ts'
-import { getAlertFacts } from '../../state/released-text.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
 import type { BackupServerContext, CheckContext, ClusterContext, ClusterFacts, OpenAlert } from './check.ts'
 import { getNodePresence } from './node-presence.ts'
@@ -72,7 +71,6 @@ function createSourceContext(
     .map((openAlert) => ({
       ...openAlert,
       subject: openAlert.subject.slice(source.length + 1),
-      facts: getAlertFacts(openAlert.subject, openAlert),
     }))
   const openByName = Map.groupBy(sourceAlerts, ({ name }) => name)
   const read = <T>(reading: Reading<T>, node = '') =>

@@ -21,9 +21,9 @@ export type Disk = {
   readonly serial: string
   /** The World Wide Name. It is `unknown` for most virtual disks and for disks in USB enclosures. */
   readonly wwn: string
-  readonly size?: number
+  readonly size: number
   /** What Proxmox has found on the disk, such as `LVM`. It is empty if the disk is unused. */
-  readonly used?: string
+  readonly used: string
   /** When the disk was added to the node. It is cleared once the disk counts as the replacement of another. */
   readonly addedAt?: Instant
   /** When the disk was first seen failing or worn. */
@@ -153,8 +153,7 @@ function findDiskListInvalidationTime({
  */
 function* canReuseDiskList({ clusters, node, now, previous }: ReadContext<DiskList>): ReadSteps<boolean> {
   if (previous === undefined || previous.disks.every(isSsd) || hasLvmStorage(clusters, node)) return false
-  if (previous.disks.some(({ failures, misses, used }) => failures > 0 || misses === 1 || used === undefined))
-    return false
+  if (previous.disks.some(({ failures, misses }) => failures > 0 || misses === 1)) return false
   // Fetch the uptime again, because the polled value may predate a reboot. After a reboot, a device name that belonged
   // to an SSD may refer to a spinning disk, which a SMART request would wake.
   const uptimeS = numberOrZero(asRow(yield* get('/nodes/{node}/status', { node }))?.uptime)
@@ -184,8 +183,8 @@ function recordRemovals(
     const found =
       candidates.find(({ name }) => name === old.name) ??
       candidates.find(
-        ({ name, size = 0 }) =>
-          size >= 0.9 * (old.size ?? 0) && !absent.some((other) => other.name === name && !other.replacement),
+        ({ name, size }) =>
+          size >= 0.9 * old.size && !absent.some((other) => other.name === name && !other.replacement),
       )
     if (found !== undefined) replacements.add(found)
     return { ...old, missingAt, mayLeave, replacement: found && { model: found.model, serial: found.serial, at: now } }

@@ -59,7 +59,7 @@ const logged = (sender: string, ...messages: string[]) => ({
   journal: { pve1: messages.map((each) => `Feb 27 11:28:46 pve1 ${sender}: ${each}`) },
 })
 const firing = (name: string, disk: string, agoS = 900) => ({
-  open: [{ name, subject: `home/pve1/${disk}`, firing: true, since: ago(agoS), sentence: 'Disk (Model, serial S1)' }],
+  open: [{ name, subject: `home/pve1/${disk}`, firing: true, since: ago(agoS), sentence: '', facts: { serial: 'S1' } }],
 })
 
 describe('sleeping disks', () => {
@@ -254,7 +254,10 @@ describe('smartd', () => {
     expect(judged(open).resolved).toEqual([])
     expect(judged({ ...open, ...smartd(PENDING, '2 Offline uncorrectable sectors', withdrawn) }).resolved).toEqual([])
     expect(judged({ ...open, ...smartd(PENDING, withdrawn) }).resolved).toEqual(SECTORS)
-    const fromBeforeRestart = open.open.map((each) => ({ ...each, sentence: 'Self-Test Log error count increased' }))
+    const fromBeforeRestart = open.open.map((each) => ({
+      ...each,
+      facts: { serial: 'S1', smartdMessages: ['Self-Test Log error count increased'] },
+    }))
     expect(judged({ open: fromBeforeRestart, ...smartd(withdrawn) }).resolved).toEqual([])
   })
 

@@ -41,7 +41,7 @@ function history(lists: readonly object[][], spec: TestClusterSpec = {}): DiskLi
 const judge = (lists: readonly object[][], scene: CheckScenario = {}, check = diskHealth) =>
   evaluateCheck(check, { readings: [[disksReading, 'pve1', history(lists, scene.cluster)]], ...scene })
 const firing = (name: string, agoS = 86_400 * 3) => [
-  { name, subject: 'home/pve1/sda', firing: true, since: ago(agoS), sentence: 'Disk sda on pve1 (Model, serial A).' },
+  { name, subject: 'home/pve1/sda', firing: true, since: ago(agoS), sentence: '', facts: { serial: 'A' } },
 ]
 const MISSING = ['PveDiskMissing home/pve1/sda']
 

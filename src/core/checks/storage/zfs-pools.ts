@@ -26,7 +26,7 @@ type PoolDetails = {
   /** The `errors` line of `zpool status`, or undefined if it reports no errors. */
   readonly dataErrors?: string
   /** True if that line says that there are none. */
-  readonly isDataIntact?: boolean
+  readonly isDataIntact: boolean
 }
 
 export type ZfsPool = {

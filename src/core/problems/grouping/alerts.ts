@@ -7,6 +7,7 @@ import { buildAlertLabels } from '../../alerts/own/build-update.ts'
 import { findAlertCondition, findAlertDefinition } from '../../alerts/own/catalog.ts'
 import { AlertContext } from '../../alerts/own/condition.ts'
 import { findFiringRecord, withCurrentDescription } from '../../alerts/own/current-text.ts'
+import { withoutFirstStep } from '../../alerts/own/first-step.ts'
 import { describeStoppedGuest } from '../../checks/guests/guest-down.ts'
 import { adviseOnFailedStart } from '../../checks/guests/losses.ts'
 import { classifyAbsence, isOnServer } from '../../cluster/storage-absences.ts'
@@ -16,7 +17,6 @@ import { adviseOnBlockedHost, adviseOnLockout } from '../../guards/remedies.ts'
 import { findTargetOperation } from '../../power/arbiter.ts'
 import { findCondition } from '../../power/presence/presence.ts'
 import { Draft } from '../../state/draft.ts'
-import { withoutFirstStep, withShortGuestNames } from '../../state/released-text.ts'
 import { listAlertRecords } from '../../state/rows.ts'
 import { wordForSingleNode } from '../../state/single-node.ts'
 import type { State } from '../../state/types.ts'
@@ -40,13 +40,11 @@ const MAX_PENDING_MS = 5 * 60_000
 /** The approximate time that a recovered host needs to rejoin its cluster and start its guests. */
 const CLUSTER_REJOIN_TIME_MS = 3 * 60_000
 
-/** Shortens the guest names in a built-in alert's text, and omits the cluster name if the site has only one cluster. */
+/** Omits the cluster name from a built-in alert's text if the site has only one cluster. */
 function shortenAlertText(text: string, site: ProblemContext | undefined): string {
   const [firstCluster, ...others] = site?.clusters ?? []
   const worded = site === undefined ? text : wordForSingleNode(site.state, text)
-  return withShortGuestNames(
-    firstCluster === undefined || others.length > 0 ? worded : stripClusterName(worded, firstCluster.cluster),
-  )
+  return firstCluster === undefined || others.length > 0 ? worded : stripClusterName(worded, firstCluster.cluster)
 }
 
 /**

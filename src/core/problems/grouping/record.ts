@@ -1,7 +1,6 @@
 import type { AlertSeverity } from '../../alert-catalog/types.ts'
 import { isRecord } from '../../json.ts'
-import { getFailureMs } from './downtime.ts'
-import { type AlertRole, type Cause, type CauseBase, type Downtime, getBeginMs } from './types.ts'
+import type { AlertRole, Cause, Downtime } from './types.ts'
 
 /** The stored state of one occurrence of a problem. It allows notifications to continue after a restart. */
 export type ProblemRecord = {
@@ -13,7 +12,7 @@ export type ProblemRecord = {
   readonly members: readonly { readonly id: number; readonly role: AlertRole; readonly left?: true }[]
   /** The guests that were on the failed hosts. */
   readonly guests: readonly string[]
-  /** The names of the applications that were down. Rows that were stored by 0.9.0 have them only in their texts. */
+  /** The names of the applications that were down, if any were. */
   readonly applicationNames?: readonly string[]
   /** The number of times that planned work has turned into a failure during this problem. */
   readonly failures?: number
@@ -125,47 +124,7 @@ export type ChannelRecord = {
 
 /** Returns undefined if a stored record is corrupt. Its alerts are then sent as ordinary messages. */
 export function parseProblemRecord(value: unknown): ProblemRecord | undefined {
-  if (!isProblemRecord(value)) return undefined
-  return upgradeEnding(upgradeRings({ ...value, cause: upgradeCause(value.cause) }))
-}
-
-/** Version 0.7 stored the length of an outage only for a guest or its applications. */
-function upgradeEnding(record: ProblemRecord): ProblemRecord {
-  const { cause, ending, goneMs } = record
-  if (!isRecord(ending) || ending.overMs !== undefined) return record
-  const { atMs, guests, downForMs }: ResolutionSummary & { readonly downForMs?: number } = ending
-  const overMs = downForMs ? getBeginMs(cause) + downForMs : Math.max(goneMs ?? atMs, guests?.backMs ?? 0)
-  return { ...record, ending: { ...ending, overMs } }
-}
-
-/** Version 0.6 stored only the kinds of the API, and told the others apart by flags. */
-function upgradeCause(cause: Cause): Cause {
-  if (cause.kind === 'host' && cause.planned) return { ...cause, kind: 'work' }
-  if (cause.kind !== 'alert') return cause
-  const base: CauseBase = cause
-  if ('isGroup' in cause) return { ...base, kind: 'group' }
-  return 'origin' in cause ? { ...base, kind: cause.id === 'network' ? 'network' : 'reboot' } : cause
-}
-
-/** Version 0.6 stored the rings of a channel among its news. They must not ring again after an upgrade. */
-function upgradeRings(stored: ProblemRecord & { readonly rung?: unknown }): ProblemRecord {
-  const { rung, ...record } = stored
-  if (rung === undefined) return stored
-  const rings: readonly RingReason[] = [
-    { kind: 'failure', failureMs: getFailureMs(record) },
-    { kind: 'interruption' },
-    ...record.members.map(({ id }) => ({ kind: 'harm', incident: id }) as const),
-  ]
-  const listRings = ({ news }: ChannelRecord): readonly RingReason[] => [
-    ...(news.includes('ring-guests') ? rings : []),
-    ...(news.includes('ring-repeated') ? [{ kind: 'repeats' } as const] : []),
-  ]
-  const named = record.members.map(({ id }) => `#${id}`)
-  const channels = Object.entries(record.channels).map(([name, sent]) => [
-    name,
-    { ...sent, named, rings: listRings(sent) },
-  ])
-  return { ...record, calls: [], channels: Object.fromEntries(channels) }
+  return isProblemRecord(value) ? value : undefined
 }
 
 function isProblemRecord(value: unknown): value is ProblemRecord {

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
+import { convertProblem } from '../../../../test/support/core/old-problems.ts'
 import { HOUR_MS, MINUTE_MS } from '../../time.ts'
-import { mergeRecords, parseProblemRecord } from '../grouping/record.ts'
+import { mergeRecords } from '../grouping/record.ts'
 import { toSituation } from '../grouping/situation.ts'
 import { isAvailabilityAtStake, listCoveredKeys, listRingReasons } from './rings.ts'
 
@@ -84,7 +85,7 @@ test('a third failure rings although its problem was merged into that of a first
 })
 
 test('a problem that rang in version 0.6 rings after the upgrade only where it had not arrived', () => {
-  const { channels } = parseProblemRecord({
+  const { channels } = convertProblem({
     ...STORED,
     cause: { ...OUTAGE, title: 'Down' },
     rung: { keys: ['failure-0', 'guests'], atMs: 0 },
@@ -102,7 +103,7 @@ test.each([
   ['reboot', { kind: 'alert', origin: 'blackout' }],
   ['alert', { kind: 'alert' }],
 ])('a cause that version 0.6 stored with flags opens as %s', (kind, cause) => {
-  expect(parseProblemRecord({ ...STORED, cause: { ...cause, title: '' } }).cause.kind).toBe(kind)
+  expect(convertProblem({ ...STORED, cause: { ...cause, title: '' } }).cause.kind).toBe(kind)
 })
 
 const FAILING_DISK = member(3, 'PveDiskFailing', 'cause', { stake: 'data' })

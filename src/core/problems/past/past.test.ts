@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
+import { convertProblem } from '../../../../test/support/core/old-problems.ts'
 import type { Event } from '../../state/types.ts'
 import { MINUTE_MS } from '../../time.ts'
 import { alertToCause } from '../grouping/causes.ts'
-import { type ProblemRecord, parseProblemRecord } from '../grouping/record.ts'
+import type { ProblemRecord } from '../grouping/record.ts'
 import type { ProblemAlert, Site } from '../types.ts'
 import { listPastProblems } from './list.ts'
 import { listRepairs } from './repairs.ts'
@@ -96,7 +97,7 @@ test('the outage of an application keeps the length that an earlier release has 
   const list = (fields: object) => {
     const cause = { ...alertToCause(down), kind: 'group', outageMs: MINUTE_MS }
     const ending = { atMs: 30 * MINUTE_MS, isClean: true, ...fields }
-    const record = parseProblemRecord({ key: 7, cause, members: [{ id: 7 }], guests: [], channels: {}, ending })
+    const record = convertProblem({ key: 7, cause, members: [{ id: 7 }], guests: [], channels: {}, ending })
     return listPastProblems([record], [down], []).map(describePastProblem)
   }
   expect(list({ downForMs: 20 * MINUTE_MS })).toEqual(['An application in guest 107 was down for 20 min'])
@@ -122,7 +123,7 @@ test('a problem that an earlier release has stored gets a line without guests, u
       channels: {},
       ending: { atMs: 4 * MINUTE_MS, title: '', lines: [], isClean: true },
     }
-    return listPastProblems([parseProblemRecord(record)], [down], []).map(describePastProblem)
+    return listPastProblems([convertProblem(record)], [down], []).map(describePastProblem)
   }
   expect(list(false)).toEqual(['pve1 stopped responding, back after 3 min'])
   expect(list(true)).toEqual([])
@@ -131,7 +132,8 @@ test('a problem that an earlier release has stored gets a line without guests, u
 test.each([
   ['PveApplicationMissing', 'Jellyfin (port 8096) in media (107) has stopped answering', '', 'Jellyfin'],
   ['PveApplicationDown', 'The application on port 80 in media (107) is down', '', 'Port 80'],
-  ['PveApplicationRestart', '', 'The probes of media (107) fail for Jellyfin (port 8096): HTTP 502.', 'Jellyfin'],
+  ['PveApplicationRestart', '', 'Jellyfin (port 8096) in media (107) is down. The probes fail.', 'Jellyfin'],
+  ['PveApplicationRestart', '', 'The probes of media (107) fail for port 8096: HTTP 502.', 'Port 8096'],
   ['PveApplicationRestart', 'An application in media (107) is down', '', 'An application'],
 ])('the line for %s names the application if it can', (name, summary, description, subject) => {
   const problems = listPastProblems(

@@ -1,6 +1,5 @@
 import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import { capitalize, formatCount, formatList } from '../../format.ts'
-import { findApplicationNames } from '../../state/released-text.ts'
 import { formatNameList, formatRoundedDuration, listGuestTitles } from '../format.ts'
 import { countFailuresSince } from '../grouping/downtime.ts'
 import { isOutage, type OutageCause } from '../grouping/types.ts'
@@ -67,7 +66,7 @@ export function describePastProblem(problem: PastProblem): string {
 
 function describeDeadApplications(problem: PastProblem): string {
   const alerts = problem.alerts.filter(({ name }) => isApplicationAlert(name))
-  // Older releases did not store the names, and a guest that has been deleted since has no title.
+  // A guest that has been deleted since has no title.
   const { guestTitles = [] } = problem.record?.ending ?? {}
   const toTitle = ({ guestTitle, labels }: ProblemAlert) => guestTitle ?? `guest ${labels.vmid ?? labels.guest}`
   const guests = guestTitles.length > 0 ? guestTitles : [...new Set(alerts.map(toTitle))]
@@ -77,6 +76,16 @@ function describeDeadApplications(problem: PastProblem): string {
   const subject = guests.length > 1 ? 'Applications' : capitalize(formatNameList(names) || 'an application')
   const verb = guests.length > 1 || names.length > 1 ? 'were' : 'was'
   return `${subject} in ${formatNameList(guests)} ${verb} down for ${formatRoundedDuration(getDownForMs(problem))}`
+}
+
+/** An alert that has no problem has kept the names of its applications only in its text. */
+function findApplicationNames({ name, summary }: ProblemAlert, detail = ''): string[] {
+  const isRestart = name === 'PveApplicationRestart'
+  const pattern =
+    /^(?:The application on )?(.+?)(?: \(port .+\))? in \S+ \(\d+\)(?: in cluster \S+)? (?:is down|has stopped)/
+  const [, only] = pattern.exec(isRestart ? detail : summary) ?? []
+  if (only !== undefined || !isRestart) return only === undefined ? [] : [only]
+  return [...detail.matchAll(/(?:fail|;) for (.+?): /g)].flatMap(([, ports = '']) => ports.split(/,? and |, /))
 }
 
 function getDownForMs({ record, startMs, endMs }: PastProblem): number {

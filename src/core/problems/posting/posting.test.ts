@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { convertProblem } from '../../../../test/support/core/old-problems.ts'
 import { DAY_MS, HOUR_MS } from '../../time.ts'
-import { parseProblemRecord } from '../grouping/record.ts'
 import { EMPTY_CHANNEL_RECORD, followQuietHours, nextProblemMessage, recordSentMessage } from './notify.ts'
 import { getRingMode } from './ring-modes.ts'
 
@@ -71,7 +71,7 @@ test.each([
 })
 
 test('what joins a problem that rang in version 0.6 is named after the upgrade', () => {
-  const { channels } = parseProblemRecord({
+  const { channels } = convertProblem({
     ...{ key: 1, cause: STORAGE, members: [{ id: 1 }], guests: [], rung: {} },
     channels: { chat: { refs: [], news: ['ring-guests'], severity: 'critical', postedMs: 1 } },
   })

@@ -31,7 +31,6 @@ import { eventKey, markNotified, newAlertEvent } from '../../../core/alerts/inci
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { NO_CHANNEL } from '../../../core/alerts/policy.ts'
 import { formatDurationText, formatList } from '../../../core/format.ts'
-import { saysNoChannel } from '../../../core/state/released-text.ts'
 import { isKeptQuiet } from '../problems/messages.ts'
 import { applyProblemAcknowledgement, findProblemByGroup } from '../problems/records.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
@@ -477,7 +476,7 @@ function needsAcknowledgement({ status, acknowledged }: Incident): boolean {
  * is not enough, because a real channel may also be called `none`.
  */
 export function isNoChannelDeadLetter({ channel, lastError }: Delivery): boolean {
-  return channel === NO_CHANNEL && (lastError?.code === 'no-channel' || saysNoChannel(lastError?.sentence))
+  return channel === NO_CHANNEL && lastError?.code === 'no-channel'
 }
 
 /**

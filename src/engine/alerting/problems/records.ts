@@ -298,7 +298,7 @@ export function splitByProblem(
   })
 }
 
-/** Such an alert has no problem yet if it began under an earlier release, or with `ring: critical`. */
+/** Such an alert has no problem yet if it began with `ring: critical`. */
 function needsProblemForStake({ status, labels }: Incident): boolean {
   return status === 'firing' && findCorrelationRule(labels.alertname)?.opens === 'stake'
 }

@@ -1,5 +1,4 @@
-import { expect, onTestFinished, test, vi } from 'vitest'
-import { GuestRemedyService } from '../../../../src/engine/guests/remedies.ts'
+import { expect, onTestFinished, test } from 'vitest'
 import { ALL_PRIVILEGES } from '../../../../src/lab/servers/pve/options.ts'
 import { deepTest } from '../../../support/sampling.ts'
 import { CHECKED, OTHER_CHECKED, open } from '../applications/night.ts'
@@ -93,17 +92,6 @@ deepTest('a press goes ahead if less answers than its ring has named', async () 
   act('application-die', { port: 81 })
   await press(RESTART)
   expect(requests()).toEqual(['reboot'])
-})
-
-test('a key that was stored by 0.9.0 has named nothing', async () => {
-  const { ntfy, press, requests } = await ring(die, { ports: [8096, 81] })
-  const { run } = GuestRemedyService.prototype
-  vi.spyOn(GuestRemedyService.prototype, 'run').mockImplementationOnce(function ({ named: _, ...stored }, ...rest) {
-    return run.call(this, stored, ...rest)
-  })
-  onTestFinished(() => vi.restoreAllMocks())
-  await press(RESTART)
-  expect([requests(), ntfy.answers]).toEqual([[], [expect.stringContaining('would also interrupt App 81,')]])
 })
 
 test('the ring for a guest that is tagged as the name server says so, and a press restarts it', async () => {
