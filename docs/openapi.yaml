@@ -2144,8 +2144,7 @@ paths:
                               title: { type: string }
                               protocol:
                                 type: string
-                                enum: [ http, https, tcp ]
-                              isDns: { description: set if it is probed with a DNS query over UDP; `protocol` is then `tcp`, type: boolean, const: true }
+                                enum: [ http, https, tcp, dns ]
                               origin:
                                 type: string
                                 enum: [ found, confirmed, added, configured ]

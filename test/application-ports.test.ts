@@ -7,7 +7,7 @@ test('the manual lists exactly the ports that a scan tries', () => {
   const listed = [...manual.matchAll(/^- (HTTPS?|DNS): ([\d,\s]+)/gm)].flatMap(([, protocol, ports]) =>
     ports.split(',').map((port) => `${protocol.toLowerCase()} ${port.trim()}`),
   )
-  const tried = COMMON_APPLICATIONS.map(({ protocol, isDns, port }) => `${isDns ? 'dns' : protocol} ${port}`)
+  const tried = COMMON_APPLICATIONS.map(({ protocol, port }) => `${protocol} ${port}`)
   expect(listed.sort()).toEqual(tried.sort())
 })
 

@@ -6,7 +6,6 @@ import {
   APPLICATION_PATH,
   APPLICATION_PROTOCOLS,
   APPLICATION_STATES,
-  CHECK_PROTOCOLS,
   DOWN_AFTER_MS,
   MAX_DOWN_AFTER_MS,
   RESTART_STAGES,
@@ -25,7 +24,6 @@ const applicationSchema = z.object({
     .describe('unique within the guest, such as `8096`, `80/health` or `53/udp`; it never includes a query'),
   title: z.string(),
   protocol: z.enum(APPLICATION_PROTOCOLS),
-  isDns: z.literal(true).optional().describe('set if it is probed with a DNS query over UDP; `protocol` is then `tcp`'),
   origin: z.enum(APPLICATION_ORIGINS),
   state: z
     .enum(APPLICATION_STATES)
@@ -98,7 +96,7 @@ const nameSchema = z.string().regex(APPLICATION_NAME.pattern, APPLICATION_NAME.m
 const additionSchema = z
   .strictObject({
     do: z.literal('add'),
-    protocol: z.enum(CHECK_PROTOCOLS).default('http'),
+    protocol: z.enum(APPLICATION_PROTOCOLS).default('http'),
     port: z.int('expected a number from 1 to 65535').min(1).max(65_535),
     path: z.string().regex(APPLICATION_PATH.pattern, APPLICATION_PATH.message).default('/'),
     name: nameSchema.optional(),

@@ -28,8 +28,8 @@ test.each([
   ['{ port: 2283 }', { id: '2283', protocol: 'http', port: 2283, path: '/', isEssential: false }],
   ['{ name: Immich, port: 80, path: /ping, essential: true }', { id: '80/ping', name: 'Immich', isEssential: true }],
   ['{ port: 5432, protocol: tcp }', { protocol: 'tcp', port: 5432 }],
-  ['{ protocol: dns }', { id: '53/udp', protocol: 'tcp', isDns: true, port: 53 }],
-  ['{ protocol: dns, port: 5335 }', { id: '5335/udp', isDns: true }],
+  ['{ protocol: dns }', { id: '53/udp', protocol: 'dns', port: 53 }],
+  ['{ protocol: dns, port: 5335 }', { id: '5335/udp', protocol: 'dns' }],
   ['{ url: "https://a.test/up?key=k" }', { id: 'a.test:443/up', protocol: 'https', host: 'a.test', path: '/up?key=k' }],
   ['{ url: "http://[fd00::5]/a b" }', { protocol: 'http', host: 'fd00::5', port: 80, path: '/a%20b' }],
 ])('the check %s becomes an application, and turns on neither discovery nor restarts', (check, application) => {

@@ -18,7 +18,7 @@ export function createGuestAccess(endpoints: readonly LabEndpoint[]): GuestAcces
     const endpoint = endpoints.find(
       ({ address, port, apparentPort = port }) => address === target.host && apparentPort === target.port,
     )
-    return endpoint === undefined || target.isDns ? undefined : { ...target, port: endpoint.port }
+    return endpoint === undefined || target.protocol === 'dns' ? undefined : { ...target, port: endpoint.port }
   }
   return {
     addresses: new Set(endpoints.map(({ address }) => address)),

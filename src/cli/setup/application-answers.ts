@@ -127,7 +127,7 @@ async function askWhichRestart(session: SetupSession, guests: readonly GuestAppl
     'plain',
     'A reboot cures many a dead application. The watchdog can try one before it rings, five minutes after a warning. It leaves a guest alone while another of its applications still responds, unless you mark the dead one as essential on the page.',
   )
-  if (candidates.some(({ applications }) => applications.some(({ isDns }) => isDns)))
+  if (candidates.some(({ applications }) => applications.some(({ protocol }) => protocol === 'dns')))
     dialogue.print('plain', DNS_RESTART_RULE)
   const allowed = await dialogue.multiselect(
     'Which guests may be restarted first, before you are rung?',

@@ -4,13 +4,12 @@ import {
   explainForbiddenPort,
   getApplicationId,
   type PortCheck,
-  toPortEndpoint,
 } from '../../core/guests/applications/ports.ts'
 import {
   APPLICATION_NAME,
   APPLICATION_PATH,
+  APPLICATION_PROTOCOLS,
   type ApplicationEndpoint,
-  CHECK_PROTOCOLS,
   DOWN_AFTER_MS,
   MAX_DOWN_AFTER_MS,
 } from '../../core/state/features/applications.ts'
@@ -24,7 +23,7 @@ type CheckTarget = Partial<PortCheck> & { readonly url?: string }
 
 export function toEndpoint({ url, protocol = 'http', port, path = '/' }: CheckTarget): ApplicationEndpoint {
   const parsed = url === undefined ? null : URL.parse(url)
-  if (parsed === null) return toPortEndpoint({ protocol, port: port ?? (protocol === 'dns' ? DNS_PORT : 80), path })
+  if (parsed === null) return { protocol, port: port ?? (protocol === 'dns' ? DNS_PORT : 80), path }
   const isSecure = parsed.protocol === 'https:'
   return {
     protocol: isSecure ? 'https' : 'http',
@@ -65,7 +64,7 @@ const checkSchema = section({
     .describe('The name in messages.'),
   port: port().optional().describe('A port at the guest’s own address. Default for `dns`: 53.'),
   protocol: z
-    .enum(CHECK_PROTOCOLS)
+    .enum(APPLICATION_PROTOCOLS)
     .optional()
     .describe(
       'How to probe the port. `tcp` only opens a connection, and `dns` asks for `localhost` over UDP. Default: http, or https if only that gets a response.',

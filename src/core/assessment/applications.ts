@@ -136,8 +136,9 @@ function findImminentRestartExcuse(
   const isHeld = restartHold !== undefined && restartHold.code !== 'name-server'
   if (!mayRestart || restart !== undefined || isHeld) return undefined
   const others = applications.filter(
-    ({ state, isDns, isRedirectToDeadPort }) =>
-      !['down', 'ignored', 'learning'].includes(state) && !(state === 'up' && (isDns || isRedirectToDeadPort)),
+    ({ state, protocol, isRedirectToDeadPort }) =>
+      !['down', 'ignored', 'learning'].includes(state) &&
+      !(state === 'up' && (protocol === 'dns' || isRedirectToDeadPort)),
   )
   const willBeDown = ({ state, downAfterMs }: ApplicationStatus) => state === 'failing' && downAfterMs === undefined
   if (others.length === 0 || !others.every(willBeDown)) return undefined

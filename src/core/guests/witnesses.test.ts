@@ -23,7 +23,7 @@ test('a guest is a witness by its ping and its web application, whatever its bri
 })
 
 test.each([
-  ['DNS', { protocol: 'tcp', isDns: true, port: 53 }, {}],
+  ['DNS', { protocol: 'dns', port: 53 }, {}],
   ['a URL', { host: ADDRESS }, { httpStatus: 200 }],
   ['a bare connection', { protocol: 'tcp' }, { isConnected: true }],
   ['a demand for a login', {}, { httpStatus: 401 }],

@@ -41,10 +41,10 @@ function findWebApplication(applications: GuestApplications, address: string): W
   const { health, excuse } = applications.observations
   if (excuse !== undefined) return undefined
   for (const application of [...listWatched(applications), ...listLearning(applications)]) {
-    const { id, host, isDns, protocol, port, path } = application
+    const { id, host, protocol, port, path } = application
     const reply = health[id]?.reply
-    if (host !== undefined || isDns || reply?.address !== address || !isGoodResponse(reply)) continue
-    if (protocol !== 'tcp') return { protocol, port, path }
+    if (host !== undefined || reply?.address !== address || !isGoodResponse(reply)) continue
+    if (protocol === 'http' || protocol === 'https') return { protocol, port, path }
   }
   return undefined
 }

@@ -650,7 +650,7 @@ const RESET: Rule<RecordedReset> = {
       'isUncured',
       'isAnswering',
       'isEssential',
-      'isDns',
+      'protocol',
       'redirectsTo',
       'isInGuest',
       'hasAnsweredInThisRun',

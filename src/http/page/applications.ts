@@ -183,7 +183,9 @@ function previewRestartConsent(state: State, subject: string, views: readonly Gu
       `${subject} will be rebooted cleanly if all its watched applications are down, or an essential one is.`,
       'You will be warned five minutes ahead, also in quiet hours. Acknowledging that warning cancels the restart.',
       'It will be restarted once for each outage, and at most three times a day.',
-      ...(views.some(({ applications }) => applications.some(({ isDns }) => isDns)) ? [DNS_RESTART_RULE] : []),
+      ...(views.some(({ applications }) => applications.some(({ protocol }) => protocol === 'dns'))
+        ? [DNS_RESTART_RULE]
+        : []),
     ],
     against: [
       ...views.flatMap(({ title, restart: { hold } }) =>

@@ -84,7 +84,6 @@ export function toApplicationView(
     id,
     title,
     protocol,
-    isDns: application.isDns,
     origin,
     state,
     isEssential,

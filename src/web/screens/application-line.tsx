@@ -100,9 +100,9 @@ function ApplicationName({ name, title, url }: ApplicationRow) {
   )
 }
 
-function describeNotes({ state, downSince, downAfterMs, protocol, isDns, watchesOnly }: ApplicationRow): string {
+function describeNotes({ state, downSince, downAfterMs, protocol, watchesOnly }: ApplicationRow): string {
   if (state === 'ignored') return ''
-  const limit = protocol === 'tcp' && !isDns ? 'port' : watchesOnly
+  const limit = protocol === 'tcp' ? 'port' : watchesOnly
   return joinWithDots(
     downSince && `down for ${formatApproximateAge(Date.parse(downSince))}`,
     limit && LIMIT_NOTES[limit],

@@ -42,7 +42,7 @@ const listUnwatchedGuests = (context: ClusterContext) =>
     .filter(isUnwatchedGuest)
     .map(({ guest, notWatched }) => ({ guest, reason: notWatched.code }))
 
-const isPortOnly = ({ protocol, isDns }: ApplicationStatus) => protocol === 'tcp' && !isDns
+const isPortOnly = ({ protocol }: ApplicationStatus) => protocol === 'tcp'
 
 const SHALLOW_ANSWER_NAMES = { redirect: 'a redirect', login: 'a login prompt' } as const
 

@@ -122,7 +122,7 @@ function adviseWithoutRestart(
 function lacksEssentialMark(reported: ReportedGuest): boolean {
   const dead = listDown(reported).filter(({ down }) => !down?.isLooping)
   const isAnyUp = reported.applications.some(
-    ({ state, isDns, isRedirectToDeadPort }) => state === 'up' && !isDns && !isRedirectToDeadPort,
+    ({ state, protocol, isRedirectToDeadPort }) => state === 'up' && protocol !== 'dns' && !isRedirectToDeadPort,
   )
   return isAnyUp && dead.length > 0 && !dead.some(({ isEssential }) => isEssential)
 }

@@ -87,7 +87,7 @@ function setDownAfter(guest: GuestApplications, application: Application, downAf
   if (guest.policy.downAfterMs !== undefined) return CONFIGURED
   const verb = `allowed ${formatDurationText(downAfterMs ?? DOWN_AFTER_MS)} of downtime for`
   // A DNS without a time of its own would have that of the other applications.
-  const usualMs = application.isDns ? DOWN_AFTER_MS : undefined
+  const usualMs = application.protocol === 'dns' ? DOWN_AFTER_MS : undefined
   return store(guest, { ...application, downAfterMs: downAfterMs ?? usualMs }, verb)
 }
 

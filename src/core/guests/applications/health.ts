@@ -322,7 +322,7 @@ function followDown(guest: GuestApplications, id: string, outagesMs: ReadonlySet
 function findNameServerOutageMs(guest: GuestApplications, sinceMs: number): number | undefined {
   const watched = listWatched(guest)
   const haveAllFailed = watched.every(({ id }) => measureOutcomeMs(guest, id, 'failed') !== undefined)
-  if (!haveAllFailed || !watched.some(({ isDns }) => isDns)) return undefined
+  if (!haveAllFailed || !watched.some(({ protocol }) => protocol === 'dns')) return undefined
   return guest.record.down.find(({ outageMs }) => Math.abs(sinceMs - outageMs) <= SAME_DNS_OUTAGE_MS)?.outageMs
 }
 

@@ -9,8 +9,10 @@ type Sources = Pick<GuestApplications, 'policy' | 'record'>
 /** Lists the configured and the stored applications, including those that the owner has stopped watching. */
 export function listApplications(guest: Sources): Application[] {
   const applications = listAsChosen(guest).map((application) => withName(guest.record, application))
-  const others = applications.filter(({ isDns, isIgnored }) => !isDns && !isIgnored)
-  return applications.map((each) => (each.isDns && each.origin === 'found' ? followOthers(each, others) : each))
+  const others = applications.filter(({ protocol, isIgnored }) => protocol !== 'dns' && !isIgnored)
+  return applications.map((each) =>
+    each.protocol === 'dns' && each.origin === 'found' ? followOthers(each, others) : each,
+  )
 }
 
 /** Lists the same applications without what is derived for them, which must not be stored with a choice. */

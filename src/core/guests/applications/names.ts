@@ -5,7 +5,9 @@ import { belongsToStartPage, COMMON_APPLICATIONS } from './ports.ts'
 
 /** Jellyfin and Emby share this port, so the table has a name that a title improves. */
 const SHARED_PORT = 8096
-const NAMES_BY_PORT = new Map(COMMON_APPLICATIONS.filter(({ isDns }) => !isDns).map(({ port, name }) => [port, name]))
+const NAMES_BY_PORT = new Map(
+  COMMON_APPLICATIONS.filter(({ protocol }) => protocol !== 'dns').map(({ port, name }) => [port, name]),
+)
 const MAX_NAME_LENGTH = 30
 const SEPARATORS = / [-–|·] |: /
 const GREETINGS = /\b(?:log ?in|sign[ -]?in|welcome)\b(?: to\b)?/gi
@@ -31,9 +33,9 @@ export function findNameInTitle(title: string): string | undefined {
     .find((part) => part.length <= MAX_NAME_LENGTH && PLAIN_NAME.test(part) && !GENERIC_TITLES.test(part))
 }
 
-function findUsualName({ host, port, isDns }: Application): string | undefined {
+function findUsualName({ host, port, protocol }: Application): string | undefined {
   if (host !== undefined) return undefined
-  return isDns ? 'DNS' : NAMES_BY_PORT.get(port)
+  return protocol === 'dns' ? 'DNS' : NAMES_BY_PORT.get(port)
 }
 
 /** Reports whether neither the owner nor the table of ports has the last word on an application's name. */

@@ -1,4 +1,4 @@
-import type { Application, ApplicationEndpoint, CheckProtocol } from '../../state/features/applications.ts'
+import type { Application, ApplicationEndpoint } from '../../state/features/applications.ts'
 
 type WebPort = readonly [port: number, protocol: 'http' | 'https', name?: string, path?: string]
 
@@ -62,7 +62,7 @@ const WEB_PORTS: readonly WebPort[] = [
 const BANNING_PORTS = [22, 1433, 1521, 3306, 5432, 6379, 27017]
 
 export const DNS_PORT = 53
-export const DNS_ID = getApplicationId(toPortEndpoint({ protocol: 'dns', port: DNS_PORT, path: '/' }))
+export const DNS_ID = getApplicationId({ protocol: 'dns', port: DNS_PORT, path: '/' })
 
 export const COMMON_APPLICATIONS: readonly Application[] = [
   ...WEB_PORTS.map(
@@ -79,21 +79,17 @@ export const COMMON_APPLICATIONS: readonly Application[] = [
 ]
 
 /** A check at the guest's own address, as the owner writes it. */
-export type PortCheck = { readonly protocol: CheckProtocol; readonly port: number; readonly path: string }
-
-export function toPortEndpoint({ protocol, port, path }: PortCheck): ApplicationEndpoint {
-  return protocol === 'dns' ? { protocol: 'tcp', isDns: true, port, path } : { protocol, port, path }
-}
+export type PortCheck = Omit<ApplicationEndpoint, 'host'>
 
 /** Returns the application that the owner adds with this check. */
-export function toApplication(check: PortCheck & { readonly name?: string }): Application {
-  const endpoint = toPortEndpoint(check)
-  return { ...endpoint, id: getApplicationId(endpoint), name: check.name, origin: 'added' }
+export function toApplication({ protocol, port, path, name }: PortCheck & { readonly name?: string }): Application {
+  const endpoint = { protocol, port, path }
+  return { ...endpoint, id: getApplicationId(endpoint), name, origin: 'added' }
 }
 
 /** A TCP port and the UDP port with its number have nothing in common. */
 export function isSamePort(a: ApplicationEndpoint, b: ApplicationEndpoint): boolean {
-  return a.host === b.host && a.port === b.port && a.isDns === b.isDns
+  return a.host === b.host && a.port === b.port && (a.protocol === 'dns') === (b.protocol === 'dns')
 }
 
 /** Says why a port must not be probed, if that is so. Only the owner's plain TCP check may reach SSH or a database. */
@@ -105,8 +101,8 @@ export function explainForbiddenPort({ port, protocol }: Pick<PortCheck, 'port' 
 }
 
 /** The query is left out, because it may hold a secret. */
-export function getApplicationId({ host, port, path, isDns }: ApplicationEndpoint): string {
-  if (isDns) return `${port}/udp`
+export function getApplicationId({ host, port, path, protocol }: ApplicationEndpoint): string {
+  if (protocol === 'dns') return `${port}/udp`
   const [shownPath] = path.split('?')
   return `${host === undefined ? '' : `${host}:`}${port}${shownPath === '/' ? '' : shownPath}`
 }
@@ -126,9 +122,9 @@ export function belongsToStartPage(path: string): boolean {
 
 /** Returns the URL at which a browser opens an application. The query is left out, because it may hold a secret. */
 export function buildApplicationUrl(application: Application, address: string | undefined): string | undefined {
-  const { protocol, origin, host = address, port, isDns } = application
+  const { protocol, origin, host = address, port } = application
   const isOwnersTcpCheck = protocol === 'tcp' && (origin === 'configured' || origin === 'added')
-  if (host === undefined || isDns || isOwnersTcpCheck) return undefined
+  if (host === undefined || protocol === 'dns' || isOwnersTcpCheck) return undefined
   // A port that was found is stored as `tcp` only if it speaks TLS, but refuses a handshake without a name.
   const scheme = protocol === 'http' ? 'http' : 'https'
   const [path = '/'] = application.path.split(/[?#]/)

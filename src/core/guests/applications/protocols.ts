@@ -76,7 +76,7 @@ export function findProtocolToTry(
   const { id, protocol, hasDefaultProtocol } = application
   const isGuessed = isProtocolGuessed(application)
   if (!isGuessed && !hasDefaultProtocol) return undefined
-  if (protocol === 'tcp' || !isConnected || speaksTls) return undefined
+  if (protocol === 'tcp' || protocol === 'dns' || !isConnected || speaksTls) return undefined
   if (httpStatus !== undefined) {
     // Servers answer plain HTTP on a TLS port with a redirect or a 400.
     const isDoubtful = isGuessed && protocol === 'http' && httpStatus >= 300 && httpStatus <= 400

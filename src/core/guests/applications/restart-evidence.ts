@@ -64,7 +64,7 @@ export function collectRestartEvidence(watched: WatchedGuest, context: RestartCo
   const { guest, record, observations, now } = watched
   const listed = listWatched(watched)
   const applications = listed.map((application) => {
-    const { id, host, isDns, isEssential = false } = application
+    const { id, host, protocol, isEssential = false } = application
     const target = findRedirectTarget(watched, application)
     return {
       isDown: findDown(watched, id) !== undefined && !isOnlyLooping(watched, id),
@@ -74,7 +74,7 @@ export function collectRestartEvidence(watched: WatchedGuest, context: RestartCo
       isUncured: isUncured(record, findDown(watched, id)),
       isAnswering: observations.excuse === undefined && observations.health[id]?.reply.outcome === 'answered',
       isEssential,
-      isDns,
+      protocol,
       redirectsTo: target && listed.findIndex((each) => each.id === target.id),
       isInGuest: host === undefined || observations.health[id]?.reply.address === observations.address,
       hasAnsweredInThisRun: hasAnsweredInThisRun(watched, id),
@@ -130,7 +130,7 @@ export function findLastingBlocker(
   const { guest } = watched
   if (isExcludedFromRecovery(guest)) return { code: 'tag', sentence: 'It has the tag no-recover or maintenance.' }
   // Whether a name server is still needed can be told only if its DNS is watched.
-  const isDnsWatched = listWatched(watched).some(({ isDns, port }) => isDns && port === DNS_PORT)
+  const isDnsWatched = listWatched(watched).some(({ protocol, port }) => protocol === 'dns' && port === DNS_PORT)
   const service = listServicesAt(getDependencies(state), { cluster, guest: guest.id }).find(
     ({ kind }) => !isDnsWatched || kind !== 'name-server',
   )

@@ -76,9 +76,9 @@ function decideOrder(
  * counts only once it is down, and a redirect to an application that is down does not count.
  */
 export function listReasons({ applications }: Pick<RestartEvidence, 'applications'>): RestartEvidence['applications'] {
-  const counted = applications.filter(({ isDown, isAnswering, isDns, redirectsTo }) => {
+  const counted = applications.filter(({ isDown, isAnswering, protocol, redirectsTo }) => {
     const isMereRedirect = redirectsTo !== undefined && applications[redirectsTo]?.isDown
-    return isDown || !(isDns || (isMereRedirect && isAnswering))
+    return isDown || !(protocol === 'dns' || (isMereRedirect && isAnswering))
   })
   if (counted.every(({ isDown }) => isDown)) return counted
   return counted.filter(({ isDown, isEssential }) => isDown && isEssential)
@@ -92,11 +92,11 @@ export function isSparedAsNameServer({
   isNameServer,
   applications,
 }: Pick<RestartEvidence, 'isNameServer' | 'applications'>): boolean {
-  return isNameServer === true && applications.some(({ isDns, isOverdue }) => isDns && !isOverdue)
+  return isNameServer === true && applications.some(({ protocol, isOverdue }) => protocol === 'dns' && !isOverdue)
 }
 
 function isNameServerBack({ isNameServer, applications }: RestartEvidence): boolean {
-  return isNameServer === true && applications.some(({ isDns, isDown }) => isDns && !isDown)
+  return isNameServer === true && applications.some(({ protocol, isDown }) => protocol === 'dns' && !isDown)
 }
 
 function followAnnouncement(

@@ -1,23 +1,32 @@
 import { isRecord } from '../../json.ts'
 import { upgradeAlertRow } from '../alerts.ts'
+import { upgradeApplicationsRow, upgradeRecordedReset } from './applications.ts'
 
 /** Each function takes a row in any older shape, under today's names. It may throw if the row is malformed. */
-const UPGRADES: ReadonlyMap<string, (row: never) => object> = new Map(Object.entries({ alerts: upgradeAlertRow }))
+const UPGRADES: ReadonlyMap<string, (row: never) => object> = new Map(
+  Object.entries({ alerts: upgradeAlertRow, guestApplications: upgradeApplicationsRow }),
+)
 
 /** Brings a row into today's shape. A malformed row is returned as it is, so that its reader can set it aside. */
 export function upgradeRow(collection: string, row: unknown): unknown {
   const upgrade = UPGRADES.get(collection)
-  if (upgrade === undefined || !isRecord(row)) return row
+  return upgrade === undefined ? row : tryUpgrade(row, upgrade)
+}
+
+function tryUpgrade(value: unknown, upgrade: (value: never) => object): unknown {
+  if (!isRecord(value)) return value
   try {
-    return upgrade(row as never)
+    return upgrade(value as never)
   } catch {
-    return row
+    return value
   }
 }
 
 /** Brings the input of a recorded decision into today's shape. */
 export function upgradeInput(input: unknown): unknown {
   if (!isRecord(input)) return input
+  if (input.kind === 'noted' && input.reset !== undefined)
+    return { ...input, reset: tryUpgrade(input.reset, upgradeRecordedReset) }
   if (input.kind === 'service-changes') return { ...input, changes: upgradeChanges(input.changes) }
   return input.kind === 'pair' && input.rows !== undefined ? { ...input, rows: upgradeChanges(input.rows) } : input
 }

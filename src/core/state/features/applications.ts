@@ -1,12 +1,9 @@
 import type { Hold } from '../../codes.ts'
 import { DAY_MS, type Instant, MINUTE_MS } from '../../time.ts'
 
-export const APPLICATION_PROTOCOLS = ['http', 'https', 'tcp'] as const
+/** `dns` is a query over UDP. */
+export const APPLICATION_PROTOCOLS = ['http', 'https', 'tcp', 'dns'] as const
 export type ApplicationProtocol = (typeof APPLICATION_PROTOCOLS)[number]
-
-/** What the owner can choose. Version 0.9.0 rejects a row or a response with `dns`, so that becomes `tcp` with `isDns`. */
-export const CHECK_PROTOCOLS = [...APPLICATION_PROTOCOLS, 'dns'] as const
-export type CheckProtocol = (typeof CHECK_PROTOCOLS)[number]
 
 /** `found` by the watchdog, `confirmed` or `added` on the guest's screen, or `configured` in the file. */
 export const APPLICATION_ORIGINS = ['found', 'confirmed', 'added', 'configured'] as const
@@ -27,8 +24,6 @@ export const MAX_DOWN_AFTER_MS = 30 * DAY_MS
 
 export type ApplicationEndpoint = {
   readonly protocol: ApplicationProtocol
-  /** Set if it is probed with a DNS query over UDP. */
-  readonly isDns?: true
   /** The host of a configured URL. Without it, the guest's own address is probed. */
   readonly host?: string
   readonly port: number
@@ -325,7 +320,7 @@ export type RestartEvidence = {
     readonly isUncured?: boolean
     readonly isAnswering: boolean
     readonly isEssential: boolean
-    readonly isDns?: boolean
+    readonly protocol: ApplicationProtocol
     /** The position in this list of the application to which it only redirects. */
     readonly redirectsTo?: number
     readonly isInGuest: boolean

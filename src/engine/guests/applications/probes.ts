@@ -9,6 +9,7 @@ import type { Probe, ProbeDriver, ProbeResult } from '../../../ports/probe.ts'
 
 export type ApplicationTarget = ApplicationEndpoint & { readonly host: string }
 
+type TcpProtocol = Exclude<ApplicationProtocol, 'dns'>
 type AskNameServer = (server: string) => Promise<ApplicationReply>
 type Replies = [ApplicationTarget, ApplicationReply][]
 type ReadyProbe = { readonly probe: Promise<Probe>; readonly defaults: object }
@@ -18,11 +19,11 @@ const DEADLINE_MS = 25_000
 
 /** Probes applications with the drivers that probe hosts, which send one GET and keep no body, or with a DNS query. */
 export class ApplicationProbes {
-  readonly #drivers: Readonly<Record<ApplicationProtocol, ProbeDriver>>
+  readonly #drivers: Readonly<Record<TcpProtocol, ProbeDriver>>
   readonly #askNameServer: AskNameServer
-  readonly #probes = new Map<ApplicationProtocol, ReadyProbe>()
+  readonly #probes = new Map<TcpProtocol, ReadyProbe>()
 
-  constructor(drivers: Readonly<Record<ApplicationProtocol, ProbeDriver>>, askNameServer: AskNameServer) {
+  constructor(drivers: Readonly<Record<TcpProtocol, ProbeDriver>>, askNameServer: AskNameServer) {
     this.#drivers = drivers
     this.#askNameServer = askNameServer
   }
@@ -31,14 +32,14 @@ export class ApplicationProbes {
     targets: readonly ApplicationTarget[],
     signal: AbortSignal,
   ): Promise<ReadonlyMap<ApplicationTarget, ApplicationReply>> {
-    const groups = Map.groupBy(targets, ({ protocol, isDns }) => (isDns ? 'dns' : protocol))
+    const groups = Map.groupBy(targets, ({ protocol }) => protocol)
     const rounds = [...groups].map(([protocol, group]) =>
       protocol === 'dns' ? this.#query(group, signal) : this.#connect(protocol, group, signal),
     )
     return new Map((await Promise.all(rounds)).flat())
   }
 
-  async #connect(protocol: ApplicationProtocol, targets: ApplicationTarget[], signal: AbortSignal): Promise<Replies> {
+  async #connect(protocol: TcpProtocol, targets: ApplicationTarget[], signal: AbortSignal): Promise<Replies> {
     const { probe, defaults } = this.#getProbe(protocol)
     const requests = targets.map(({ host, port, path }, index) => ({
       id: String(index),
@@ -69,7 +70,7 @@ export class ApplicationProbes {
     for (const { probe } of this.#probes.values()) await (await probe).close()
   }
 
-  #getProbe(protocol: ApplicationProtocol): ReadyProbe {
+  #getProbe(protocol: TcpProtocol): ReadyProbe {
     const driver = this.#drivers[protocol]
     const ready = this.#probes.get(protocol) ?? {
       probe: driver.create(),

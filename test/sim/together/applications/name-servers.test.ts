@@ -20,12 +20,12 @@ async function listProblems({ daemon }) {
   return names.filter((each) => each.some((name) => /Application|Dns/.test(name)))
 }
 
-test('the scan finds a name server, and serves it with a protocol that older clients know', async () => {
+test('the scan finds a name server, and serves it with the protocol dns', async () => {
   const night = await open({ discover: true }, { guest: PIHOLE })
   await night.wait(3)
   const all = listApplicationViews(night.daemon()).flatMap(({ applications }) => applications)
-  expect(all.filter(({ isDns }) => isDns)).toMatchObject([
-    { id: DNS_ID, title: 'DNS (port 53/udp)', protocol: 'tcp', state: 'up', detail: 'the name server responded' },
+  expect(all.filter(({ protocol }) => protocol === 'dns')).toMatchObject([
+    { id: DNS_ID, title: 'DNS (port 53/udp)', protocol: 'dns', state: 'up', detail: 'the name server responded' },
   ])
   expect(night.probedAt(ADDRESS).filter((target) => target.includes(':53/'))).toEqual([])
 })
