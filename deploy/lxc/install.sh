@@ -296,6 +296,11 @@ record_id() {
     sed -i -e "/^RUNS_IN=/d" -e "\$a\\" environment && echo "RUNS_IN=$2" >>environment' sh /etc/proxmox-watchdog "$id"
 }
 
+# Reports whether the package is unpacked, but has failed to start the service. Every run of apt fails until then.
+is_upgrade_unfinished() {
+  [[ $(query dpkg-query --status proxmox-watchdog 2>/dev/null) == *half-configured* ]]
+}
+
 install_package() {
   # This comes first, because installing the package restarts the service.
   record_id || return
@@ -307,7 +312,7 @@ install_package() {
   # If no mirror is reachable, the package is still installed, but without fping.
   inside apt-get update -q
   # Proxmox's template has no sudo, and many commands in the manual begin with it.
-  inside apt-get install -q -y sudo || say "sudo is missing in the container, so leave it out of the manual's commands."
+  inside apt-get install -q -y sudo || is_upgrade_unfinished || say "sudo is missing in the container, so leave it out of the manual's commands."
   if [[ $package ]]; then
     push "$package" /var/tmp/proxmox-watchdog.deb 644 || return
   else
@@ -559,7 +564,12 @@ upgrade() {
   confirm
 
   trap 'restore_memory; die "Interrupted. Run this script again to finish the upgrade."' INT TERM HUP
-  install_package || die "Version $version was not installed (see the error above). Container $id still exists, so you can run this script again."
+  if ! install_package; then
+    is_upgrade_unfinished && die "The upgrade is not finished, and no host is watched until it is (see the error above).
+Correct the configuration in the container, and then run this script again. To enter the container, run:
+  pct enter $id"
+    die "Version $version was not installed (see the error above). Container $id still exists, so you can run this script again."
+  fi
   [[ $dry_run ]] || say "Container $id now has version $version. To use the command line, run:
   pct enter $id"
   if [[ $old_version && $node_package ]]; then

@@ -110,6 +110,45 @@ describe.skipIf(reason)('the Debian package', () => {
     expect(await property('ActiveState')).toBe('active')
   })
 
+  describe('a configuration that the new version rejects', () => {
+    const FILE = '/etc/proxmox-watchdog/config.yaml'
+    const ERROR = 'ups.phases: `phases` is now called `stages`'
+    const spoil = () => debian.root(`echo 'ups: { phases: [] }' >> ${FILE}`)
+    const correct = () => debian.root(`sed -i /phases/d ${FILE}`)
+    const finish = () => debian.root('dpkg --configure proxmox-watchdog')
+
+    test('the upgrade fails with the error until it is corrected, and then starts even a disabled service', async () => {
+      await debian.root(`systemctl disable ${UNIT}`)
+      await spoil()
+      for (const attempt of [await install('1.1'), await finish(), await install('1.1')]) {
+        expect(attempt).toMatchObject({ code: 1, output: expect.stringContaining(ERROR) })
+        expect(attempt.output).toMatch(/NO HOST IS WATCHED.*dpkg --configure proxmox-watchdog/s)
+      }
+      await correct()
+      expect(await finish()).toMatchObject({ code: 0 })
+      expect(await property('ActiveState')).toBe('active')
+      await debian.root(`systemctl enable ${UNIT}`)
+    })
+
+    test('the upgrade of a service that had failed before shows the error, and succeeds', async () => {
+      await spoil()
+      await debian.root(`systemctl restart ${UNIT}`)
+      expect(await install('1.1')).toMatchObject({ code: 0, output: expect.stringContaining(ERROR) })
+      await correct()
+    })
+
+    test('the upgrade of a stopped service only warns, and finds the secrets in the environment file', async () => {
+      const dropIns = `/etc/systemd/system/${UNIT}.d`
+      await debian.root(`systemctl reset-failed ${UNIT}; mv ${dropIns} /run/drop-ins`)
+      expect(await install('1.1')).toMatchObject({ code: 0, output: expect.not.stringContaining('will not start') })
+      await spoil()
+      expect(await install('1.1')).toMatchObject({ code: 0, output: expect.stringContaining(ERROR) })
+      expect(await property('ActiveState')).toBe('inactive')
+      await correct()
+      await debian.root(`mv /run/drop-ins ${dropIns}; systemctl daemon-reload; systemctl start ${UNIT}`)
+    })
+  })
+
   test('the room that the copy of the state leaves is enough to unpack the Debian package', async () => {
     const { output } = await debian.root(`dpkg-query --show --showformat '\${Installed-Size}\n' proxmox-watchdog
       sed -n 's/^spare_mib=//p' /var/lib/dpkg/info/proxmox-watchdog.preinst`)

@@ -79,6 +79,16 @@ describe.skipIf(why !== '')(`the installer after a failure${why}`, () => {
     expect(read('root-100/installed')).toBe('0.2.0\n')
   })
 
+  test.each([
+    ['configuration', /no host is watched.*pct enter 100/s],
+    ['apt', /Version 0\.3\.0 was not installed/],
+  ])('an upgrade that fails because of %s says how it has left the watchdog', (fault, says) => {
+    install(['--yes', '--package', file])
+    have({ faults: [fault] })
+    const upgraded = install(['--yes', '--package', build({ version: '0.3.0' })])
+    expect(upgraded).toMatchObject({ status: 1, err: expect.stringMatching(says) })
+  })
+
   test('an upgrade that is interrupted in its build gives the container its usual memory back', () => {
     install(['--yes', '--package', file])
     have({ faults: ['ctrl-c-in-build'] })
