@@ -10,6 +10,7 @@ import { alertsTable, deadLettersTable, drillResultsTable, renderAlert, silences
 import { resolveMatchers } from './silence-matchers.ts'
 import { type Canvas, createCanvas } from './text/canvas.ts'
 import { sanitizeLine } from './text/paint.ts'
+import { toUnsentFailure } from './unreadable-reply.ts'
 
 type OutputOptions = { readonly json?: boolean }
 
@@ -133,7 +134,7 @@ export async function removeAcceptance(cli: Cli, name: string): Promise<ExitStat
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('silences')
-  if (!reply.ok) return fail(cli, reply)
+  if (!reply.ok) return fail(cli, toUnsentFailure(reply))
   const rules = reply.value.ignored?.filter(({ risk }) => risk === name) ?? []
   if (rules.length === 0) {
     const sentence = `Found no accepted risk called ${sanitizeLine(name)}. Run \`alerts silences\`, and use an ID from that list.`

@@ -3,6 +3,7 @@ import { request } from 'node:http'
 import { dirname, join, resolve } from 'node:path'
 import type { z } from 'zod'
 import { apiErrorSchema } from '../api/errors.ts'
+import type { Route } from '../api/route.ts'
 import { ROUTES, type RouteName } from '../api/routes.ts'
 import { SOCKET_NAME } from '../api/socket-name.ts'
 import { DEFAULT_CONFIG_FILES, DEFAULT_STATE_DIRECTORY, locateConfigFile } from '../config/locate.ts'
@@ -13,6 +14,7 @@ import { exchange } from '../io/http-client/exchange.ts'
 import { lacksSudo } from '../io/process/in-path.ts'
 import type { Cli } from './cli.ts'
 import type { ExitStatus } from './exit-codes.ts'
+import { isUnreadable, unreadableReplyFailure, withOrderOutcome } from './unreadable-reply.ts'
 
 export type CliFailure = Failure<{ exit: ExitStatus }>
 export type Reply<T> = Result<{ value: T }, CliFailure>
@@ -35,6 +37,8 @@ export type CallOptions = {
 
 const TIMEOUT_MS = 15_000
 const MAX_RESPONSE_BYTES = 256 * 1024 * 1024
+/** These routes use POST, but change nothing. */
+const PREVIEW_ROUTES: readonly RouteName[] = ['planUpdate', 'planProof', 'rehearseUps']
 
 /**
  * A client for the watchdog's control socket. Expected failures are returned as results with an error message instead
@@ -48,30 +52,33 @@ export class Client {
   }
 
   async call<Name extends RouteName>(name: Name, options: CallOptions = {}): Promise<Reply<RouteResponse<Name>>> {
-    const route = ROUTES[name]
+    const route: Route = ROUTES[name]
     const response = await this.#send(route.method, buildRequestPath(route.path, options), options)
     if (!response.ok) return response
     const { status, text } = response.value
     const body = parseJson(text)
-    if (body === undefined) return this.#incompatibleServerError('its response is not JSON')
-    if (status >= 400 && !('refusalStatus' in route && route.refusalStatus === status))
-      return this.#failureFromResponse(status, body)
+    const reply = this.#parseReply(route, status, body) as Reply<RouteResponse<Name>>
+    const isOrder = route.method === 'POST' && !PREVIEW_ROUTES.includes(name)
+    return isOrder && isUnreadable(reply) ? withOrderOutcome(reply, route, status, body) : reply
+  }
+
+  #parseReply(route: Route, status: number, body: unknown): Reply<unknown> {
+    if (body === undefined) return unreadableReplyFailure(this.path, 'its response is not JSON')
+    if (status >= 400 && status !== route.refusalStatus) return this.#failureFromResponse(status, body)
     const parsed = route.response.safeParse(body)
-    if (parsed.success) return { ok: true, value: parsed.data as RouteResponse<Name> }
+    if (parsed.success) return { ok: true, value: parsed.data }
     const issue = parsed.error.issues[0]
-    return this.#incompatibleServerError(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'unexpected response'}`)
+    return unreadableReplyFailure(
+      this.path,
+      `${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'unexpected response'}`,
+    )
   }
 
   #failureFromResponse(status: number, body: unknown): CliFailure {
     const error = apiErrorSchema.safeParse(body)
-    if (!error.success) return this.#incompatibleServerError(`it returned status ${status}`)
+    if (!error.success) return unreadableReplyFailure(this.path, `it returned status ${status}`)
     const exit = status === 503 ? 'unavailable' : status >= 500 ? 'software' : 'no'
     return { ok: false, exit, sentence: error.data.error.sentence }
-  }
-
-  #incompatibleServerError(reason: string): CliFailure {
-    const sentence = `The program listening on ${this.path} is not compatible with this version (${reason}). If you have just upgraded, restart the watchdog.`
-    return { ok: false, exit: 'protocol', sentence }
   }
 
   async #send(method: string, path: string, options: CallOptions): Promise<Reply<{ status: number; text: string }>> {

@@ -4,6 +4,7 @@ import { ROUTES } from '../api/routes.ts'
 import { parseJson } from '../core/json.ts'
 import type { Result } from '../core/result.ts'
 import { buildRequestPath, type CallOptions, type CliFailure, connectionFailure } from './client.ts'
+import { unreadableReplyFailure } from './unreadable-reply.ts'
 
 /** The connection is considered dead if nothing arrives for this long, not even a keep-alive. */
 const MAX_IDLE_MS = 45_000
@@ -30,12 +31,13 @@ export function readEvents(
     outgoing.on('timeout', () => outgoing.destroy(Object.assign(new Error('timeout'), { code: 'ETIMEDOUT' })))
     outgoing.on('error', (error) => resolve(signal.aborted ? { ok: true } : connectionFailure(socketPath, error)))
     outgoing.on('close', () => resolve({ ok: true }))
-    handleStreamResponse(outgoing, handlers, resolve)
+    handleStreamResponse(socketPath, outgoing, handlers, resolve)
     outgoing.end()
   })
 }
 
 function handleStreamResponse(
+  socketPath: string,
   outgoing: ClientRequest,
   handlers: { readonly onOpen?: () => void; readonly onEvent: (event: Event) => void },
   resolve: (result: StreamResult) => void,
@@ -44,7 +46,7 @@ function handleStreamResponse(
     if (incoming.statusCode !== 200) {
       resolve({
         ok: false,
-        exit: 'protocol',
+        exit: 'unavailable',
         sentence: `The watchdog rejected the event stream request (HTTP ${incoming.statusCode}).`,
       })
       outgoing.destroy()
@@ -62,14 +64,20 @@ function handleStreamResponse(
       text = frames.pop() ?? ''
       for (const frame of frames) {
         const next = parseEventFrame(frame)
-        if (next !== undefined) handlers.onEvent(next)
+        if (next?.success === false) {
+          resolve(unreadableReplyFailure(socketPath, 'one of its events cannot be read'))
+          outgoing.destroy()
+          return
+        }
+        if (next !== undefined) handlers.onEvent(next.data)
       }
     })
   })
 }
 
-function parseEventFrame(frame: string): Event | undefined {
+/** Returns undefined for a frame without data, such as a keep-alive. */
+function parseEventFrame(frame: string) {
   const data = frame.split('\n').find((line) => line.startsWith('data: '))
   if (data === undefined) return undefined
-  return eventSchema.safeParse(parseJson(data.slice('data: '.length))).data
+  return eventSchema.safeParse(parseJson(data.slice('data: '.length)))
 }

@@ -4,6 +4,7 @@ import type { Client } from './client.ts'
 import type { ExitStatus } from './exit-codes.ts'
 import { interruptSignal, pause } from './interruption.ts'
 import { sanitizeLine } from './text/paint.ts'
+import { isUnreadable, toUnfollowedFailure } from './unreadable-reply.ts'
 
 export type NodeWatchdogTarget = {
   readonly node: string
@@ -24,6 +25,7 @@ export async function followNodeWatchdog(cli: Cli, client: Client, target: NodeW
   let isUnreachable = false
   while (!signal.aborted) {
     const reply = await client.call('nodeWatchdogWork', { node, query: { cluster } })
+    if (isUnreadable(reply)) return fail(cli, toUnfollowedFailure(reply))
     if (reply.ok) {
       isUnreachable = false
       const { steps, request, working } = reply.value

@@ -2,6 +2,7 @@ import { MAX_ALERTS } from '../api/alerts.ts'
 import { closestMatch } from '../config/problems/closest-match.ts'
 import { type Matcher, matchesAll, parseMatcher } from '../core/alerts/routing/matchers.ts'
 import type { Client } from './client.ts'
+import { isUnreadable } from './unreadable-reply.ts'
 
 /**
  * Makes `guest=104` and `guest=media` match `qemu/104` and a Backup Server's `104`, and warns of names that nothing has.
@@ -35,9 +36,15 @@ async function checkAlertName(client: Client, name: string, warn: (sentence: str
 async function findGuestIds(client: Client, name: string, scope: Matcher[], warn: (sentence: string) => void) {
   const clusters = await client.call('clusters')
   const guests = []
+  let unreadable = isUnreadable(clusters) ? clusters : undefined
   for (const { name: cluster } of clusters.ok ? clusters.value.clusters : []) {
     const reply = matchesAll(scope, { cluster }) ? await client.call('guests', { cluster }) : undefined
     if (reply?.ok) guests.push(...reply.value.guests)
+    else if (reply !== undefined && isUnreadable(reply)) unreadable = reply
+  }
+  if (unreadable !== undefined) {
+    warn(`The ID of ${name} could not be looked up, so the name may not match it. Use guest=ID. ${unreadable.sentence}`)
+    return []
   }
   const named = guests.filter((guest) => guest.name.toLowerCase() === name.toLowerCase())
   const ids = new Set(named.map(({ id }) => id))

@@ -19,6 +19,7 @@ import { requesterName } from './orders.ts'
 import { renderUpdateHistory, renderUpdatePlan, renderUpdateRun, renderUpdates } from './render/updates.ts'
 import { type Canvas, createCanvas } from './text/canvas.ts'
 import { sanitizeLine } from './text/paint.ts'
+import { isUnreadable, toUnfollowedFailure, toUnsentFailure } from './unreadable-reply.ts'
 
 type BooleanFlag = 'securityOnly' | 'now' | 'force' | 'yes' | 'wait' | 'watch' | 'packages' | 'json'
 export type UpdateFlags = { readonly only?: readonly string[] } & { readonly [Name in BooleanFlag]?: boolean }
@@ -61,7 +62,7 @@ export async function plan(cli: Cli, client: Client, flags: UpdateFlags): Promis
 
 export async function run(cli: Cli, client: Client, flags: UpdateFlags): Promise<ExitStatus> {
   const reply = await client.call('updates')
-  if (!reply.ok) return fail(cli, reply)
+  if (!reply.ok) return fail(cli, toUnsentFailure(reply))
   if (reply.value.schedule === undefined) return fail(cli, { exit: 'no', sentence: UPDATES_NOT_CONFIGURED_MESSAGE })
   const options = await buildUpdateOptions(client, flags)
   const confirmation = await confirm(
@@ -120,7 +121,7 @@ async function sendUpdateRequest(
   shouldFollow = false,
 ): Promise<ExitStatus> {
   const latestEventReply = shouldFollow ? await client.call('events', { query: { limit: 1 } }) : undefined
-  if (latestEventReply?.ok === false) return fail(cli, latestEventReply)
+  if (latestEventReply?.ok === false && !isUnreadable(latestEventReply)) return fail(cli, latestEventReply)
   const reply = await client.call(route, {
     body: { ...body, by: requesterName(cli.env) },
     timeoutMs: route === 'drainHost' ? DRAIN_CHECK_TIMEOUT_MS : undefined,
@@ -129,9 +130,9 @@ async function sendUpdateRequest(
   if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${reply.value.sentence}` })
   if (reply.value.code === 'not-stored') return fail(cli, { exit: 'state', sentence: reply.value.sentence })
   cli.terminal.out(reply.value.sentence)
-  return latestEventReply === undefined
-    ? 'ok'
-    : followUpdate(cli, client, latestEventReply.value.events.at(-1)?.id ?? 0)
+  if (latestEventReply === undefined) return 'ok'
+  if (!latestEventReply.ok) return fail(cli, toUnfollowedFailure(latestEventReply))
+  return followUpdate(cli, client, latestEventReply.value.events.at(-1)?.id ?? 0)
 }
 
 /** Prints each step of a rolling update until the update finishes or needs manual action. */
@@ -145,6 +146,8 @@ export async function followUpdate(cli: Cli, client: Client, afterId: number): P
     // Fetch the state of the update before the events, so that the events include everything that led to that state.
     const reply = await client.call('updates')
     const eventsReply = await client.call('events', { query: { after, limit: MAX_EVENTS } })
+    const unreadable = [reply, eventsReply].find(isUnreadable)
+    if (unreadable !== undefined) return fail(cli, toUnfollowedFailure(unreadable))
     const currentRun = reply.ok ? reply.value.run : undefined
     if (currentRun === undefined || !eventsReply.ok) {
       if (unreachableSinceMs === undefined)

@@ -87,7 +87,7 @@ test('ups status --json prints JSON', async () => {
   const answer = JSON.parse((await command('ups', 'status', '--json')).out)
   expect(answer).toMatchObject({
     configured: true,
-    outage: { phase: 'on-battery', stages: [{ committed: false }, {}] },
+    outage: { stage: 'on-battery', stages: [{ committed: false }, {}] },
   })
   expect(answer.units[0]).toMatchObject({ name: 'rack', supply: 'battery', heard: true, status: ['OB'] })
 })

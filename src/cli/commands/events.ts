@@ -113,6 +113,7 @@ async function followEvents(
   while (!signal.aborted) {
     const result = await readEvents(client.path, { host, code, after }, handlers, signal)
     if (signal.aborted) break
+    if (!result.ok && result.exit === 'protocol') return fail(cli, result)
     if (!warned && !result.ok) cli.terminal.err(`${result.sentence} Retrying.`)
     warned = warned || !result.ok
     await pause(RETRY_MS, signal)

@@ -6,6 +6,7 @@ import type { Client } from '../client.ts'
 import type { ExitStatus } from '../exit-codes.ts'
 import { interruptSignal, pause } from '../interruption.ts'
 import { createPainter, type Paint, SEVERITY_STYLE, sanitizeLine } from '../text/paint.ts'
+import { isUnreadable, toUnfollowedFailure } from '../unreadable-reply.ts'
 import { affectsTarget, findSwitchTarget, type SwitchAction, SwitchProgress, type SwitchTarget } from './progress.ts'
 
 const POLL_INTERVAL_MS = 500
@@ -40,10 +41,15 @@ export async function followSwitchRequest(
   let afterId = request.afterId
   let idlePolls = 0
   while (!signal.aborted) {
-    const [status, history] = await pollStatusAndEvents(client, afterId)
-    if (status === undefined || history === undefined) {
+    const reply = await pollStatusAndEvents(client, afterId)
+    if (isUnreadable(reply)) {
+      view.clear()
+      return fail(cli, toUnfollowedFailure(reply))
+    }
+    if (!reply.ok) {
       view.markUnreachable()
     } else {
+      const { status, history } = reply
       view.markReachable()
       for (const event of history) {
         afterId = Math.max(afterId, event.id ?? 0)
@@ -80,9 +86,9 @@ export async function followSwitchRequest(
  */
 async function pollStatusAndEvents(client: Client, after: number) {
   const status = await client.call('status')
-  if (!status.ok) return [undefined, undefined] as const
+  if (!status.ok) return status
   const history = await client.call('events', { query: { after, limit: 500 } })
-  return [status.value, history.ok ? history.value.events : undefined] as const
+  return history.ok ? { ok: true as const, status: status.value, history: history.value.events } : history
 }
 
 function isVerifying(status: Status, { action, subject }: TrackedSwitchRequest): boolean {

@@ -3,13 +3,14 @@ import type { Status } from '../../api/status.ts'
 import { describeAffectedOutlets, describeSwitchAction } from '../../api/text/actions.ts'
 import { parseDurationOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
-import { type Client, type Reply, resolveClient } from '../client.ts'
+import { type Client, type CliFailure, type Reply, resolveClient } from '../client.ts'
 import { confirm } from '../confirm.ts'
 import type { ExitStatus } from '../exit-codes.ts'
 import { requesterName } from '../orders.ts'
 import { deviceLines, renderOutletTable } from '../render/power.ts'
 import { createCanvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
+import { isUnreadable, toUnfollowedFailure, toUnsentFailure } from '../unreadable-reply.ts'
 import { followSwitchRequest } from './follow.ts'
 import { findSwitchTarget, type SwitchAction, type SwitchTarget } from './progress.ts'
 
@@ -57,7 +58,11 @@ export async function switchOutlet(
   if (!found.ok) return fail(cli, found)
   const { client } = found
   const status = await client.call('status')
-  if (!status.ok) return fail(cli, status)
+  // No cut is ordered without the warnings of its confirmation, which come from the status.
+  if (!status.ok)
+    return action === 'on' && status.exit === 'protocol'
+      ? turnOnWithoutStatus(cli, client, target, options, status)
+      : fail(cli, toUnsentFailure(status))
   const switchTarget = findSwitchTarget(status.value, target)
   if (switchTarget === undefined) return fail(cli, { exit: 'no', sentence: unknownTargetMessage(status.value, target) })
   const warnings = await fetchCutWarnings(client, switchTarget, action)
@@ -68,19 +73,42 @@ export async function switchOutlet(
   )
   if (!confirmation.ok) return fail(cli, confirmation)
   const afterId = await fetchLatestEventId(client)
-  if (!afterId.ok) return fail(cli, afterId)
+  if (!afterId.ok && !isUnreadable(afterId)) return fail(cli, afterId)
   const reply = await client.call('orders', {
     body: buildSwitchRequest(cli, action, switchTarget.target, options, durations.value),
   })
   if (!reply.ok) return fail(cli, reply)
   if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${reply.value.sentence}` })
   cli.terminal.out(reply.value.sentence)
+  if (!afterId.ok) return fail(cli, toUnfollowedFailure(afterId))
   return followSwitchRequest(cli, client, {
     subject: switchTarget,
     action,
     operation: reply.value.operation,
     afterId: afterId.value,
   })
+}
+
+/** Restores power although the status cannot be read. The watchdog checks the target, which is sent as it was typed. */
+async function turnOnWithoutStatus(
+  cli: Cli,
+  client: Client,
+  target: string,
+  options: SwitchOptions,
+  statusFailure: CliFailure,
+): Promise<ExitStatus> {
+  const confirmation = await confirm(
+    cli,
+    `The power of ${sanitizeLine(target)} will be turned on.`,
+    options.yes === true,
+  )
+  if (!confirmation.ok) return fail(cli, confirmation)
+  const reply = await client.call('orders', { body: buildSwitchRequest(cli, 'on', target, options, {}) })
+  if (!reply.ok) return fail(cli, reply)
+  if (!reply.value.ok)
+    return fail(cli, { exit: 'no', sentence: `Refused: ${reply.value.sentence}\n${statusFailure.sentence}` })
+  cli.terminal.out(reply.value.sentence)
+  return fail(cli, toUnfollowedFailure(statusFailure))
 }
 
 async function parseSwitchDurations(action: SwitchAction, options: SwitchOptions): Promise<Reply<SwitchDurations>> {

@@ -9,6 +9,7 @@ import { requesterName } from '../orders.ts'
 import { type Canvas, createCanvas } from '../text/canvas.ts'
 import { type Style, sanitizeLine } from '../text/paint.ts'
 import { wrap } from '../text/table.ts'
+import { isUnreadable, toUnfollowedFailure, toUnsentFailure } from '../unreadable-reply.ts'
 import { followUpdate } from '../updates.ts'
 
 export type OutletVerifyOptions = {
@@ -31,7 +32,7 @@ export async function runOutletVerification(cli: Cli, name: string, flags: Outle
   const { drain, byLoad, acceptRisk, timer } = flags
   const body = { host: await canonicalName(client, 'host', name), drain, byLoad, acceptRisk, timer }
   const plan = await client.call('planProof', { body, timeoutMs: CHECK_TIMEOUT_MS })
-  if (!plan.ok) return fail(cli, plan)
+  if (!plan.ok) return fail(cli, toUnsentFailure(plan))
   cli.terminal.out(renderRecoveryTestPlan(plan.value, createCanvas(cli.terminal)))
   if (plan.value.objections.length > 0) return 'no'
   if (flags.plan) return 'ok'
@@ -39,7 +40,7 @@ export async function runOutletVerification(cli: Cli, name: string, flags: Outle
   const confirmation = await confirmVerification(cli, plan.value, flags.yes === true)
   if (!confirmation.ok) return fail(cli, confirmation)
   const latestEvents = await client.call('events', { query: { limit: 1 } })
-  if (!latestEvents.ok) return fail(cli, latestEvents)
+  if (!latestEvents.ok && !isUnreadable(latestEvents)) return fail(cli, latestEvents)
   const by = requesterName(cli.env)
   const reply = await client.call('runProof', { body: { ...body, by }, timeoutMs: CHECK_TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply)
@@ -49,7 +50,9 @@ export async function runOutletVerification(cli: Cli, name: string, flags: Outle
   cli.terminal.out(
     `${sentence} It will continue if you close this terminal. To cancel it, run \`proxmox-watchdog updates abort\`.`,
   )
-  return flags.wait === false ? 'ok' : followUpdate(cli, client, latestEvents.value.events.at(-1)?.id ?? 0)
+  if (flags.wait === false) return 'ok'
+  if (!latestEvents.ok) return fail(cli, toUnfollowedFailure(latestEvents))
+  return followUpdate(cli, client, latestEvents.value.events.at(-1)?.id ?? 0)
 }
 
 function findUsageError({

@@ -5,6 +5,7 @@ import { type Cli, fail } from '../cli.ts'
 import type { Client, CliFailure } from '../client.ts'
 import { confirm } from '../confirm.ts'
 import type { ExitStatus } from '../exit-codes.ts'
+import { isUnreadable, toUnsentFailure } from '../unreadable-reply.ts'
 
 export type BatteryTestOptions = { readonly deep?: boolean; readonly stop?: boolean; readonly yes?: boolean }
 
@@ -24,7 +25,7 @@ export async function testBattery(cli: Cli, ups: string | undefined, options: Ba
     query: { ups: unit.name },
     timeoutMs: COMMAND_TIMEOUT_MS,
   })
-  if (!commandsReply.ok) return fail(cli, commandsReply)
+  if (!commandsReply.ok) return fail(cli, toUnsentFailure(commandsReply))
   if (!commandsReply.value.ok) return fail(cli, { exit: 'no', sentence: commandsReply.value.sentence })
   const command = chooseTestCommand(commandsReply.value.commands, options)
   if (command === undefined) {
@@ -104,7 +105,9 @@ export async function forceUpsShutdown(
 /** Returns the named UPS, or the only one if no name was given. */
 async function selectUps(client: Client, ups: string | undefined): Promise<Result<{ name: string }, CliFailure>> {
   const reply = await client.call('ups')
-  if (!reply.ok) return reply
+  // The watchdog checks the name too.
+  if (isUnreadable(reply) && ups !== undefined) return { ok: true, name: ups }
+  if (!reply.ok) return toUnsentFailure(reply)
   const names = reply.value.units.map(({ name }) => name)
   if (names.length === 0) return { ok: false, exit: 'no', sentence: NO_UPS_MESSAGE }
   const name = ups ?? (names.length === 1 ? names[0] : undefined)
