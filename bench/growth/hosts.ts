@@ -8,6 +8,7 @@ import { createPainter } from '../../src/cli/text/paint.ts'
 import { previewNextDecision } from '../../src/core/plan/plan.ts'
 import { toExportedSnapshot } from '../../src/core/plan/snapshot.ts'
 import { createMetrics } from '../../src/http/metrics/metrics.ts'
+import { assessSite } from '../../src/http/views/headline.ts'
 import { buildStatusView } from '../../src/http/views/status.ts'
 import { openStore } from '../../src/store/open.ts'
 import type { BenchModule, BenchRow } from '../row.ts'
@@ -107,7 +108,9 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'itemName' | 'typicalCount'> 
     name: 'status, all dead',
     prepare: async (size, index) => {
       const daemon = new LargeSiteDaemon((await siteWithAllHostsDown(size, index)).copy())
-      return { run: () => renderStatus(JSON.parse(JSON.stringify(buildStatusView(daemon, []))), RENDER_OPTIONS) }
+      const { headline, summary } = await assessSite(daemon, buildStatusView(daemon, []), [])
+      const serializeStatus = () => JSON.stringify({ ...buildStatusView(daemon, []), headline, summary })
+      return { run: () => renderStatus(JSON.parse(serializeStatus()), RENDER_OPTIONS) }
     },
   },
 ]

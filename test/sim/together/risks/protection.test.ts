@@ -16,7 +16,9 @@ async function open(spec: SiteSpec, sections = {}) {
   const { site, wait } = await openSite(spec, ({ watchdog }) => Object.assign(watchdog, { sections }))
   const { daemon } = site.watchdog
   const status = () => buildStatusView(daemon, [])
-  const line = () => /^Protection: (.*)/m.exec(renderStatus(status(), { paint: (_, text) => text, columns: 0 }))?.[1]
+  const headline = { tone: 'ok', sentence: 'All is well.' }
+  const screen = () => renderStatus({ ...status(), headline }, { paint: (_, text) => text, columns: 0 })
+  const line = () => /^Protection: (.*)/m.exec(screen())?.[1]
   return { site, wait, daemon, status, line, overview: createOverviewBuilder(daemon) }
 }
 
