@@ -68,7 +68,7 @@ export function selectForSuite<Row>(rows: readonly Row[], isQuickRow: (row: Row)
 
 /** These files are slow and rarely fail, so only `npm run test:deep` runs them. */
 const DEEP_ONLY_TEST_PATTERNS = [
-  'test/e2e/{alerts-kill,pair/chaos,pair/mixed-versions}.test.ts',
+  'test/e2e/{alerts-kill,pair/chaos}.test.ts',
   'test/{faces/grafana,images/podman}.test.ts',
   'test/packages/{deb-going-back,lxc-release,lxc-retry,npm}.test.ts',
   // These check that the simulations notice a bug. The stories that check the program itself run in CI.
@@ -136,7 +136,7 @@ const TIME_CRITICAL_TEST_PATTERNS = [
   'test/e2e/{tour,lab-command,lab-power,lab-single-node}.test.ts',
   'test/e2e/{guest-watchdog,hung-host,quorum-mail,read-only-disk,reboots}.test.ts',
   'test/e2e/power-{faults,kill,outage}.test.ts',
-  'test/e2e/pair/{life-cycle,mixed-versions}.test.ts',
+  'test/e2e/pair/life-cycle.test.ts',
   // The page's forecast runs at a low priority, and has a timeout.
   'test/page/screens.test.ts',
   'test/peers/fence-ipmilan.test.ts',

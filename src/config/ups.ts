@@ -20,7 +20,6 @@ export function resolveUps(parsed: ParsedFile) {
   // Stages that the owner has written keep their times.
   const staysUpByDefault = plan.stayUp === undefined && stages.length === 0
   return {
-    // Empty lists are left out, because the instances of a pair compare this section, also with older versions.
     ...(logins.length === 0 ? {} : { logins }),
     /** The entries of `shutdownBy` for which nothing is configured. The policy does not contain them. */
     ...(ignoredMethods.length === 0 ? {} : { ignoredMethods }),

@@ -50,6 +50,7 @@ export const GUARDS = {
     'The host’s kernel or one of its guests responds, but its services do not. To power-cycle hosts in this state, set onWedged: cycle.',
   'not-leader': 'This instance is not the leader, or etcd cannot confirm that it is.',
   'former-leader': 'A former leader turned the outlet off, and may still turn it back on.',
+  'older-instance': 'Another watchdog instance has not been upgraded yet, and could not finish a power cycle.',
   'seen-elsewhere': 'Another watchdog instance can still reach the host.',
   alone: 'Not enough other watchdog instances are available to confirm that the host is down.',
 } as const satisfies Record<string, string>

@@ -42,10 +42,10 @@ test('an etcd that anybody can write to is a risk, and so is one that the power 
   expect([codes(SECURE), codes(known), codes(known, SITE + ups)]).toEqual([['etcd-open'], [], ['plan-needs-etcd']])
 })
 
-test('differences between configurations are reported, except for machine-specific settings', () => {
+test('differences between configurations are reported, except for machine-specific settings and between versions', () => {
   const member = (name: string, site: string) => {
     const settings = computeConfigDigests(load(`${SECURE}, name: ${name}`, site))
-    return { name, version: '1', observer: false, intervalMs: 1, problems: [], settings }
+    return { name, version: '1', format: 2, observer: false, intervalMs: 1, problems: [], places: [], settings }
   }
   const against = (site: string, name = 'wd2') => describeInstanceMismatch(member('wd1', SITE), [member(name, site)])
   expect(against(`${SITE.replace('ONE', 'TWO').replace('false', 'true')}\nhttp: { port: 9 }`)).toBeUndefined()
@@ -53,6 +53,8 @@ test('differences between configurations are reported, except for machine-specif
     'The configurations of wd1 and wd2 differ in hosts.pve1 and recovery.cycleSpacing.',
   )
   expect(against(SITE, 'wd1')).toMatch(/Two instances are named wd1/)
+  const otherVersion = { ...member('wd2', `${SITE}\nrecovery: { cycleSpacing: 1s }`), version: '2' }
+  expect(describeInstanceMismatch(member('wd1', SITE), [otherVersion])).toBe('wd2 runs version 2, but wd1 runs 1.')
 })
 
 test('the alert about etcd ends once the watchdog runs without `pair`', () => {

@@ -90,15 +90,15 @@ describe.skipIf(reason)('the real etcd', () => {
 
   test('many or large rows are written in batches that etcd accepts, with power operations last', async () => {
     const store = storeAt(etcd.url)
-    const waiting = new Map([['rows/intents/1', '{}']])
-    for (let at = 0; at < 300; at += 1) waiting.set(`rows/hosts/${at}`, '€'.repeat(at < 8 ? 99_000 : 1))
+    const waiting = new Map([['state/operations/1', '{}']])
+    for (let at = 0; at < 300; at += 1) waiting.set(`state/hosts/${at}`, '€'.repeat(at < 8 ? 99_000 : 1))
     while (waiting.size > 0) {
-      expect(waiting.has('rows/intents/1')).toBe(true)
+      expect(waiting.has('state/operations/1')).toBe(true)
       const batch = nextBatch(waiting)
       expect(await store.write({ expect: {}, put: batch })).toMatchObject({ isWritten: true })
       for (const [key] of batch) waiting.delete(key)
     }
-    expect(await store.read(['rows/'])).toHaveProperty('entries.size', 301)
+    expect(await store.read(['state/'])).toHaveProperty('entries.size', 301)
     expect(await put(store, 'a/huge', 'x'.repeat(1_600_000))).toMatchObject(says(/--max-request-bytes/))
   })
 

@@ -16,11 +16,13 @@ const MACHINE_SPECIFIC_KEYS = /^(?:runsHere|sender)$|File$/
  * file. Secrets and their locations are excluded.
  */
 export function computeConfigDigests(configuration: Configuration): Record<string, string> {
-  const { file, stateDirectory, runsIn, http, log, history, netconsole, references, alerting, pair, ...shared } =
-    toReleasedShape(configuration)
+  const { file, stateDirectory, runsIn, http, log, history, netconsole, references, ...portable } = configuration
+  // `variables` and `undecidedRepairs` say how the settings were written, and not what they are.
+  const { variables, undecidedRepairs, alerting, ups, pair, ...shared } = portable
   const { witnesses, aloneForMs, whenAlone, leaseMs } = pair ?? {}
   const sections = {
     ...shared,
+    ups: ups && { ...ups, staysUpByDefault: undefined },
     channels: alerting.channels,
     alerts: alerting.alerts,
     pair: { witnesses, aloneForMs, whenAlone, leaseMs },
@@ -31,30 +33,6 @@ export function computeConfigDigests(configuration: Configuration): Record<strin
       .filter(([, value]) => value !== undefined)
       .map(([path, value]) => [path, digest(value)]),
   )
-}
-
-/**
- * Leaves out the defaults and derived fields that older versions do not have, so that the same file has the same digests
- * while the instances are upgraded one by one. test/released/pair-settings.test.ts fails if a field is missing here.
- */
-function toReleasedShape({ undecidedRepairs, variables, ...configuration }: Configuration) {
-  const { proxmox, ups, hosts } = configuration
-  const isInCluster = (name: string) =>
-    hosts.some((host) => host.name === name && proxmox.some(({ cluster }) => cluster === host.cluster))
-  const poweredHosts = ups?.policy.hosts.map(({ hasOwnStartBy, ...plan }) => {
-    if (hasOwnStartBy || plan.mac !== undefined || isInCluster(plan.host)) return plan
-    // This `wake` follows from the host's `wakeOnLan`, which is compared under `hosts`.
-    return { ...plan, startBy: plan.startBy.filter((method) => method !== 'wake') }
-  })
-  return {
-    ...configuration,
-    proxmox: proxmox.map((cluster) => ({ ...cluster, restart: cluster.restart || undefined })),
-    ups: ups && {
-      ...ups,
-      staysUpByDefault: undefined,
-      policy: { ...ups.policy, hosts: poweredHosts, stayUp: ups.staysUpByDefault ? undefined : ups.policy.stayUp },
-    },
-  }
 }
 
 const toConfigKey = (field: string) => field.replace(/Ms$/, '')

@@ -12,6 +12,7 @@ import type { AlertPath } from '../../engine/alerting/alert-path.ts'
 import type { PairDeps, ReplicationPosition } from '../../engine/pair/deps.ts'
 import { LeadershipCoordinator } from '../../engine/pair/pair.ts'
 import type { HostHistorySource } from '../../ports/daemon.ts'
+import { removeOldSecrets } from '../../store/migration/secrets.ts'
 import { rowValidationError } from '../../store/rows.ts'
 import type { Store } from '../../store/store.ts'
 import { computeConfigDigests } from './digest.ts'
@@ -48,6 +49,7 @@ export class PairService {
       settings: { ...settings, name: settings.name ?? hostname(), leaseMs: settings.leaseMs * clock.pace },
       store: new EtcdStore(settings),
       validateRow: rowValidationError,
+      removeOldSecrets,
       replicatedSilences: createSilenceReplicator(store.alerts, clock, () => deps.alerts().handleSilencesChanged()),
       position: {
         load: () => this.#loadPosition(),

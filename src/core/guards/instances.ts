@@ -10,6 +10,7 @@ import { ALL_PURPOSES } from './guard.ts'
 /** Safety guards that depend on other watchdog instances. They apply only if `pair` is configured. */
 export const instanceGuards: readonly Guard[] = [
   { code: 'former-leader', purposes: ALL_PURPOSES, check: checkFormerLeader },
+  { code: 'older-instance', purposes: ALL_PURPOSES, check: checkOlderInstances },
   { code: 'seen-elsewhere', purposes: AUTOMATIC_PURPOSES, check: checkSeenByOtherInstance },
   { code: 'alone', purposes: ['recovery', 'update'], check: checkEnoughWitnesses },
 ]
@@ -28,6 +29,16 @@ function checkFormerLeader({ state, host, ownOperation, now }: GuardContext): st
     return `The former leader may still turn outlet ${key} on, so the outlet cannot be turned off for another ${formatDurationText(elapsedMs(now, pendingPowerOn.until))}.`
   }
   return undefined
+}
+
+/**
+ * An instance that cannot read etcd no longer shares what it sees. If this leader died with an outlet off, that instance
+ * would not know about the outlet, and could not take over.
+ */
+function checkOlderInstances({ state }: GuardContext): string | undefined {
+  const { olderInstances = [] } = getRoundState(state).pair ?? {}
+  if (olderInstances.length === 0) return undefined
+  return `Power is not cut until you upgrade or stop ${formatList(olderInstances)}, because an older version cannot take over from this leader.`
 }
 
 function checkSeenByOtherInstance({ state, host, purpose }: GuardContext): string | undefined {

@@ -42,6 +42,7 @@ export const GUARD_REASON_CLAUSES: Readonly<Record<GuardCode, string>> = {
   wedged: 'recovery is disabled for hosts whose kernel still responds',
   'not-leader': 'this instance is not the confirmed leader',
   'former-leader': 'a former leader may still be switching its outlet',
+  'older-instance': 'another watchdog instance has not been upgraded yet',
   'seen-elsewhere': 'another watchdog instance can still reach it',
   alone: 'not enough other watchdog instances can confirm that it is down',
 }

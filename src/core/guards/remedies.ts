@@ -42,6 +42,7 @@ const LASTING_REMEDIES: Remedies = {
   },
   'protected-outlet': restartByHand,
   'identity-mismatch': say('Restart it by hand, and check its power device.'),
+  'older-instance': say('Upgrade or stop the other watchdog instances, or restart the host by hand.'),
   'outlet-missing': checkOutlet,
   'outlet-name-mismatch': checkOutlet,
   'mapping-suspect': checkOutlet,
@@ -79,6 +80,7 @@ export const isPassingGuard = (code: GuardCode) => !(code in REMEDIES)
 
 /** With one of these guards, a power cycle on request would be refused too, or might cut another machine. */
 const OUTLET_GUARDS: readonly GuardCode[] = [
+  'older-instance',
   'unmapped',
   'runs-here',
   'may-run-here',

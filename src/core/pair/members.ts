@@ -3,15 +3,12 @@ import type { SharedVerdict, SharedVerdicts } from '../state/features/pair.ts'
 import { getRoundState } from '../state/initial.ts'
 import type { LiveHostState, State } from '../state/types.ts'
 import { elapsedMs, type Instant } from '../time.ts'
-import type { Member } from './records.ts'
+import { ETCD_FORMAT_VERSION, type HeadRecord, type Member } from './records.ts'
 
 const MAX_LISTED_NAMES = 8
 const MAX_LISTED_UNREACHABLE_DEVICES = 100
 
-/**
- * Returns the problems that would make this instance a poor leader. Instances of different versions compare these
- * phrases as codes, so they must keep their wording.
- */
+/** Returns the problems that would make this instance a poor leader. */
 export function listInstanceProblems(state: State): string[] {
   const { storeOk, isolatedSince, brokenProbes } = getRoundState(state)
   const unreachable = state.policy.devices
@@ -35,6 +32,22 @@ export function findHealthierMember(self: Member, others: readonly Member[]): Me
       !observer &&
       problems.length < self.problems.length &&
       problems.every((problem) => self.problems.includes(problem)),
+  )
+}
+
+/** Returns the instances that cannot read the format which this version writes. */
+export function listOlderMembers(others: readonly Member[]): Member[] {
+  return others.filter(({ format }) => format < ETCD_FORMAT_VERSION)
+}
+
+/**
+ * Reports whether an instance that needs the format in etcd could lead as well as this one. While that instance leads,
+ * every instance can follow and take over. Once this one has converted the rows, the older ones can do neither.
+ */
+export function shouldOlderMemberLead(self: Member, others: readonly Member[], head: HeadRecord | undefined): boolean {
+  return listOlderMembers(others).some(
+    (older) =>
+      !older.observer && older.format >= (head?.format ?? 0) && findHealthierMember(older, [self]) === undefined,
   )
 }
 
@@ -71,10 +84,10 @@ function toSharedVerdict({ verdict, wedgedRounds }: LiveHostState): LiveHostStat
 
 /**
  * Returns the configuration sections in which two instances differ. Observer instances are exempt, because they need no
- * power devices or notification channels.
+ * power devices or notification channels. So are other versions, whose digests of the same file may differ.
  */
 export function differingConfigSections(self: Member, other: Member): string[] {
-  if (self.observer || other.observer) return []
+  if (self.observer || other.observer || self.version !== other.version) return []
   const sections = new Set([...Object.keys(self.settings), ...Object.keys(other.settings)])
   return [...sections].filter((section) => self.settings[section] !== other.settings[section]).sort()
 }

@@ -6,9 +6,9 @@ import type { InstancePlace, SharedVerdict, SharedVerdicts } from '../state/feat
 
 /**
  * The version of the data format in etcd. Increase it only if an older release would misread the new data. An instance
- * that finds a newer format stops replicating and cannot become the leader.
+ * that finds a newer format stops replicating and cannot become the leader. core/migration/etcd.ts converts older ones.
  */
-export const ETCD_FORMAT_VERSION = 1
+export const ETCD_FORMAT_VERSION = 2
 
 /** The etcd key prefix of the small records that every instance reads on each poll. */
 export const LIVE_KEY_PREFIX = 'live/'
@@ -16,7 +16,7 @@ export const LEADER_KEY = `${LIVE_KEY_PREFIX}leader`
 export const HEAD_KEY = `${LIVE_KEY_PREFIX}head`
 export const MEMBERS_KEY_PREFIX = `${LIVE_KEY_PREFIX}members/`
 export const REPORTS_KEY_PREFIX = `${LIVE_KEY_PREFIX}reports/`
-export const ROWS_KEY_PREFIX = 'rows/'
+export const ROWS_KEY_PREFIX = 'state/'
 
 export type EtcdEntries = ReadonlyMap<string, string>
 
@@ -28,6 +28,7 @@ export type Leader = { readonly name: string; readonly lease: string; readonly u
 
 /** The record that the leader rewrites in every transaction. */
 export type HeadRecord = {
+  /** The format of the rows. It stays the older one until a leader has converted all of them. */
   readonly format: number
   /**
    * A transaction counter that continues across changes of leader. If it decreases, etcd was restored from a backup.
@@ -51,6 +52,8 @@ export type HeadRecord = {
 export type Member = {
   readonly name: string
   readonly version: string
+  /** The newest format that the instance can read. */
+  readonly format: number
   readonly observer: boolean
   readonly url?: string
   readonly intervalMs: number
@@ -66,8 +69,8 @@ export type Member = {
    * because etcd was restored from a backup.
    */
   readonly ahead?: number
-  /** Where the instance runs. Older versions do not publish this. */
-  readonly places?: readonly InstancePlace[]
+  /** Where the instance runs. */
+  readonly places: readonly InstancePlace[]
 }
 
 /**
@@ -87,8 +90,12 @@ export function parseLeader(text: string | undefined): Leader | undefined {
 
 export function parseHead(text: string | undefined): HeadRecord | undefined {
   const numberFields = { count: 'number', rowsAt: 'number', sinceMs: 'number', pairMs: 'number', wallMs: 'number' }
-  const head = parseTypedRecord(text, { ...numberFields, whole: 'boolean', by: 'string' })
-  return head?.format === ETCD_FORMAT_VERSION ? (head as HeadRecord) : undefined
+  const head = parseTypedRecord(text, { ...numberFields, format: 'number', whole: 'boolean', by: 'string' })
+  return isReadableFormat(head?.format) ? (head as HeadRecord) : undefined
+}
+
+function isReadableFormat(format: unknown): boolean {
+  return Number.isInteger(format) && Number(format) >= 1 && Number(format) <= ETCD_FORMAT_VERSION
 }
 
 export function parseMember(text: string): Member | undefined {
@@ -97,12 +104,12 @@ export function parseMember(text: string): Member | undefined {
     ...optionalFields,
     name: 'string',
     version: 'string',
+    format: 'number',
     observer: 'boolean',
     intervalMs: 'number',
   })
-  if (!Array.isArray(member?.problems) || !isRecord(member.settings)) return undefined
-  const places = Array.isArray(member.places) ? member.places : []
-  return { ...(member as Member), places: places.filter((place) => typeof place?.host === 'string') }
+  if (!Array.isArray(member?.problems) || !Array.isArray(member.places) || !isRecord(member.settings)) return undefined
+  return { ...(member as Member), places: member.places.filter((place) => typeof place?.host === 'string') }
 }
 
 export function parseReport(text: string | undefined): SharedVerdicts {

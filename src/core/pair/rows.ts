@@ -1,6 +1,5 @@
 import type { BuiltInAlertName } from '../alert-catalog/names.ts'
 import { isDurable } from '../state/apply.ts'
-import { fromStoredCollection, fromStoredRow, toStoredCollection, toStoredRow } from '../state/stored-names.ts'
 import { type Change, DURABLE_COLLECTION_NAMES, type DurableCollectionName, type State } from '../state/types.ts'
 import { type EtcdEntries, ROWS_KEY_PREFIX } from './records.ts'
 
@@ -32,21 +31,12 @@ export const MAX_BATCH_ROWS = 100
  */
 const MAX_BATCH_CHARACTERS = 400_000
 
-/** Rows in their stored form, indexed by their etcd keys. */
+/** Rows indexed by their etcd keys. */
 export type RowsByEtcdKey = ReadonlyMap<string, unknown>
 export type RowValidator = (collection: DurableCollectionName, value: unknown) => string | undefined
 
-/** The collections that are stored under a different name in etcd, for compatibility with released versions. */
-const ETCD_FOLDER_BY_COLLECTION: ReadonlyMap<string, string> = new Map<DurableCollectionName, string>([
-  ['disarms', 'node-watchdog'],
-  ['guestRecords', 'guest'],
-])
-const COLLECTION_BY_ETCD_FOLDER = new Map(
-  [...ETCD_FOLDER_BY_COLLECTION].map(([collection, folder]) => [folder, collection]),
-)
-
 export function rowKey(collection: string, key: string): string {
-  return `${ROWS_KEY_PREFIX}${ETCD_FOLDER_BY_COLLECTION.get(collection) ?? toStoredCollection(collection)}/${key}`
+  return `${ROWS_KEY_PREFIX}${collection}/${key}`
 }
 
 /**
@@ -54,14 +44,8 @@ export function rowKey(collection: string, key: string): string {
  * know.
  */
 function changeFromEtcdEntry(path: string, value: unknown): Change {
-  const [folder = '', ...key] = path.slice(ROWS_KEY_PREFIX.length).split('/')
-  const collection = COLLECTION_BY_ETCD_FOLDER.get(folder) ?? fromStoredCollection(folder)
-  return { collection, key: key.join('/'), value: fromStoredRow(collection, value) } as Change
-}
-
-/** Returns the etcd key of a row and the row in its stored form. */
-export function toEtcdEntry(collection: string, key: string, row: unknown): [path: string, storedRow: unknown] {
-  return [rowKey(collection, key), toStoredRow(collection, row)]
+  const [collection = '', ...key] = path.slice(ROWS_KEY_PREFIX.length).split('/')
+  return { collection, key: key.join('/'), value } as Change
 }
 
 export function isReplicatedChange(change: Change): boolean {
@@ -76,7 +60,7 @@ export function isSharedKey(path: string): boolean {
 
 export function sharedRows(state: State): RowsByEtcdKey {
   const rows = DURABLE_COLLECTION_NAMES.flatMap((name) =>
-    Object.entries(state[name]).map(([key, row]) => toEtcdEntry(name, key, row)),
+    Object.entries(state[name]).map(([key, row]) => [rowKey(name, key), row] as const),
   )
   return new Map(rows.filter(([path]) => isSharedKey(path)))
 }

@@ -74,7 +74,7 @@ const ATTEMPT = {
 } satisfies Rule<ActionAttempt>
 const PAIR = {
   ...keep('role'),
-  ...keys('observers'),
+  ...keys('observers', 'olderInstances'),
   ...text('refusal'),
   policy: keep('witnesses', 'aloneForMs', 'whenAlone'),
   vantages: [[keep('verdict', 'answerMs', 'loss')]],

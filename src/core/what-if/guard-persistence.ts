@@ -96,6 +96,7 @@ const PERSISTENCE: Readonly<
     getRoundState(state).pair?.policy.whenAlone === 'hold'
       ? lasting('Run enough instances that can probe it, or set `pair.whenAlone: act`.')
       : BRIEF,
+  'older-instance': lastingWithOwnAlert('Upgrade or stop the other instances.'),
   // The owner of a spare with a meter expects that meter to show a hang.
   'shut-down'(state, host) {
     const { doubt, power } = getPresence(state, host)

@@ -1,3 +1,4 @@
+import type { SecretRemover } from '../../core/migration/etcd.ts'
 import type { RowsByEtcdKey, RowValidator } from '../../core/pair/rows.ts'
 import type { SharedClockMapping } from '../../core/pair/shared-clock.ts'
 import type { SharedVerdict, WitnessPolicy } from '../../core/state/features/pair.ts'
@@ -39,6 +40,7 @@ export type PairDeps = {
   readonly state: () => State
   readonly dispatch: (input: Input) => void
   readonly validateRow: RowValidator
+  readonly removeOldSecrets: SecretRemover
   readonly replicatedSilences: ReplicatedSilenceStore
   readonly position: { load(): ReplicationPosition | undefined; save(position: ReplicationPosition): void }
   /** Describes this instance. `settings` holds a digest of each section of the current configuration. */

@@ -1,5 +1,6 @@
 import { formatDurationText } from '../../core/format.ts'
-import { findHealthierMember } from '../../core/pair/members.ts'
+import { type ConvertedEntries, convertEtcdEntries, OLD_ROWS_KEY_PREFIX } from '../../core/migration/etcd.ts'
+import { findHealthierMember, shouldOlderMemberLead } from '../../core/pair/members.ts'
 import {
   checkEtcdPrefix,
   type EtcdEntries,
@@ -25,6 +26,7 @@ import { InstanceRoster } from './roster.ts'
 import { LeadershipTerm } from './term.ts'
 
 const OK = { ok: true } as const
+const SNAPSHOT_KEY_PREFIXES = [LIVE_KEY_PREFIX, ROWS_KEY_PREFIX, OLD_ROWS_KEY_PREFIX]
 
 /**
  * Determines whether this instance is the leader or a follower. The instance only acts as leader while etcd confirms
@@ -47,6 +49,8 @@ export class Election {
   #stateLossReason: string | undefined
   /** When this instance last saw a leader in etcd, either another instance or itself. */
   #leaderSeenMs: number
+  /** When this instance first found the leader key missing. Undefined while there is a leader. */
+  #vacantSinceMs: number | undefined
   /** The last time that no other instance was healthier than this one. */
   #lastHealthiestMs: number
   #isSyncedWithLeader = false
@@ -138,6 +142,7 @@ export class Election {
     const { entries } = liveKeys
     this.leader = parseLeader(entries.get(LEADER_KEY))
     this.head = parseHead(entries.get(HEAD_KEY))
+    this.#vacantSinceMs = this.leader === undefined ? (this.#vacantSinceMs ?? this.#nowMs()) : undefined
     const hasJoined = this.roster.update(entries, lease)
     if (this.term === undefined) this.replica.syncClock(this.head, requestedAt)
     this.roster.transactionCountIfAhead =
@@ -146,10 +151,14 @@ export class Election {
     return result.ok && this.#lease === lease ? this.roster.publish(entries, lease) : result
   }
 
-  async #read(prefixes: readonly string[]): Promise<SharedStoreResult<{ entries: EtcdEntries }>> {
-    const read = await this.#deps.store.read(prefixes)
-    const unusableReason = read.ok ? checkEtcdPrefix(read.entries) : undefined
-    return unusableReason === undefined ? read : failure('unusable', unusableReason)
+  /** Reads the keys under `prefixes`, and returns them in today's format. */
+  async #read(prefixes: readonly string[]): Promise<SharedStoreResult<ConvertedEntries>> {
+    const { store, removeOldSecrets } = this.#deps
+    const read = await store.read(prefixes)
+    if (!read.ok) return read
+    const unusableReason = checkEtcdPrefix(read.entries)
+    if (unusableReason !== undefined) return failure('unusable', unusableReason)
+    return { ok: true, ...convertEtcdEntries(read.entries, removeOldSecrets) }
   }
 
   async #renewOrGrantLease(): Promise<SharedStoreResult<{ lease: string }>> {
@@ -181,7 +190,7 @@ export class Election {
       return leader === undefined && this.#mayCampaign() ? this.#campaign(lease) : OK
     }
     if (!replica.isCurrent(head)) {
-      const snapshot = await this.#read([LIVE_KEY_PREFIX, ROWS_KEY_PREFIX])
+      const snapshot = await this.#read(SNAPSHOT_KEY_PREFIXES)
       if (!snapshot.ok) return snapshot
       const latestHead = parseHead(snapshot.entries.get(HEAD_KEY))
       if (!replica.canLoadSnapshot(latestHead)) return OK
@@ -195,15 +204,16 @@ export class Election {
 
   /**
    * Reports whether this instance should try to become leader now. If another instance is healthier, this one waits for
-   * a third of the lease period so that the healthier instance can win the election.
+   * a third of the lease period so that the healthier instance can win the election. It waits for two thirds if an older
+   * instance should lead, because that one may itself be waiting for a healthier one.
    */
   #mayCampaign(): boolean {
     const { observer, leaseMs } = this.#deps.settings
     if (observer || getRoundState(this.#deps.state()).stopping) return false
-    return (
-      findHealthierMember(this.roster.localMember(), this.roster.others()) === undefined ||
-      this.#nowMs() - this.#leaderSeenMs > leaseMs / 3
-    )
+    const [self, others, nowMs] = [this.roster.localMember(), this.roster.others(), this.#nowMs()]
+    if (shouldOlderMemberLead(self, others, this.head))
+      return nowMs - (this.#vacantSinceMs ?? nowMs) > (2 * leaseMs) / 3
+    return findHealthierMember(self, others) === undefined || nowMs - this.#leaderSeenMs > leaseMs / 3
   }
 
   async #campaign(lease: string): Promise<SharedStoreResult> {
@@ -219,18 +229,19 @@ export class Election {
 
   async #takeOver(lease: string): Promise<SharedStoreResult> {
     const { settings, state } = this.#deps
-    const snapshot = await this.#read([LIVE_KEY_PREFIX, ROWS_KEY_PREFIX])
+    const snapshot = await this.#read(SNAPSHOT_KEY_PREFIXES)
     if (!snapshot.ok) {
       this.#retireLease()
       return snapshot
     }
-    const { entries } = snapshot
+    const { entries, conversion } = snapshot
     this.leader = parseLeader(entries.get(LEADER_KEY))
     if (this.leader?.lease !== lease || getRoundState(state()).stopping) return OK
     const { rows, uncertaintyReason, ...position } = this.replica.inherit(entries, this.#stateLossReason)
     const term = new LeadershipTerm(this.#deps, {
       ...position,
       entries,
+      conversion,
       isFullyReplicated: rows !== undefined,
       onLeadershipLost: (sentence) => this.#handleLostLease(sentence),
       onWriteStatusChange: () => this.#reportStateIfChanged(),
@@ -349,6 +360,7 @@ export class Election {
     const reportedStatus = getRoundState(this.#deps.state()).pair
     if (
       reportedStatus?.refusal !== this.getRefusalReason() ||
+      (reportedStatus?.olderInstances ?? []).join() !== this.roster.listOlderNames().join() ||
       !areObservationsEqual(reportedStatus?.vantages ?? {}, this.roster.getPeerVerdicts())
     )
       this.#reportState()
@@ -364,7 +376,8 @@ export class Election {
       refusal: this.getRefusalReason(),
       vantages: this.roster.getPeerVerdicts(),
       observers,
-      otherPlaces: this.roster.others().flatMap(({ observer, places = [] }) => (observer ? [] : places)),
+      olderInstances: this.roster.listOlderNames(),
+      otherPlaces: this.roster.others().flatMap(({ observer, places }) => (observer ? [] : places)),
     }
     this.#deps.dispatch({ ...extraFields, kind: 'pair', pair })
   }

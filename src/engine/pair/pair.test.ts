@@ -35,7 +35,7 @@ test('an operation counts as possibly late until etcd confirms the term after th
   expect(await isLateAfter('second', {})).toBe(false)
 })
 
-test('a leader replicates its changes under the stored names', () => {
+test('a leader replicates its changes under the names that the code uses', () => {
   const clock = new ManualClock()
   const state = initialState(EMPTY_SNAPSHOT, POLICY, clock.now())
   const pair = new LeadershipCoordinator({
@@ -55,7 +55,7 @@ test('a leader replicates its changes under the stored names', () => {
   ).state
   pair.decide(leading, { kind: 'service-changes', changes }, clock.now())
   expect(put).toHaveBeenCalledWith(
-    'rows/node-watchdog/home/pve1',
-    expect.objectContaining({ forGood: false, haAsked: false, muxTouched: false }),
+    'state/disarms/home/pve1',
+    expect.objectContaining({ permanent: false, mustRearmHa: false, muxModified: false }),
   )
 })

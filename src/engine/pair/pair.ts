@@ -2,7 +2,7 @@ import type { ObservedAlertName } from '../../core/alert-catalog/table.ts'
 import type { DecisionStep } from '../../core/decide.ts'
 import { formatDurationText, withoutFigures } from '../../core/format.ts'
 import { decideWithMultipleInstances } from '../../core/pair/decide.ts'
-import { isReplicatedChange, toEtcdEntry } from '../../core/pair/rows.ts'
+import { isReplicatedChange, rowKey } from '../../core/pair/rows.ts'
 import { toLocalInstant } from '../../core/pair/shared-clock.ts'
 import { FLAPPING_TAKEOVER_COUNT, FLAPPING_WINDOW_MS, isFlapping } from '../../core/pair/takeover.ts'
 import { failure } from '../../core/result.ts'
@@ -67,7 +67,7 @@ export class LeadershipCoordinator implements Leadership, PairControl {
       input.kind === 'pair' ? new Set<unknown>(input.rows?.flatMap<unknown>(({ value }) => value ?? [])) : undefined
     for (const change of decision.changes) {
       if (isReplicatedChange(change) && adoptedRows?.has(change.value) !== true)
-        term.put(...toEtcdEntry(change.collection, change.key, change.value))
+        term.put(rowKey(change.collection, change.key), change.value)
     }
     for (const effect of decision.effects) {
       if (effect.kind === 'command' && effect.command.op === 'off')

@@ -5,8 +5,10 @@ import {
   describeInstanceMismatch,
   differingConfigSections,
   listInstanceProblems,
+  listOlderMembers,
 } from '../../core/pair/members.ts'
 import {
+  ETCD_FORMAT_VERSION,
   type EtcdEntries,
   MEMBERS_KEY_PREFIX,
   type Member,
@@ -61,6 +63,7 @@ export class InstanceRoster {
       name,
       observer,
       ...describeInstance(),
+      format: ETCD_FORMAT_VERSION,
       intervalMs,
       problems: listInstanceProblems(state()),
       ahead: this.transactionCountIfAhead,
@@ -71,6 +74,11 @@ export class InstanceRoster {
   others(): Member[] {
     const names = new Set([...this.#runningInstances.values()].map(({ member }) => member.name))
     return [...this.#knownInstances.values()].map(({ member }) => member).filter(({ name }) => names.has(name))
+  }
+
+  /** Returns the names of the running instances that cannot read the format which this one writes. */
+  listOlderNames(): string[] {
+    return listOlderMembers(this.others()).map(({ name }) => name)
   }
 
   /** Updates the roster from etcd. Returns true if an instance has joined. */

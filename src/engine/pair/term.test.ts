@@ -24,6 +24,7 @@ function openTerm() {
   const onLeadershipLost = vi.fn()
   const term = new LeadershipTerm(parts as unknown as PairDeps, {
     entries: new Map([[LEADER_KEY, 'a']]),
+    conversion: { writes: new Map(), obsoleteKeys: [] },
     anchor: { pairMs: 0, at: clock.now(), isGuess: false },
     count: 0,
     isFullyReplicated: true,
@@ -39,7 +40,7 @@ function openTerm() {
 
 test('a permit waits until the last batch of rows is in etcd', async () => {
   const { term, answer } = openTerm()
-  for (let row = 0; row <= MAX_BATCH_ROWS; row += 1) term.put(`rows/${row}`, row)
+  for (let row = 0; row <= MAX_BATCH_ROWS; row += 1) term.put(`state/${row}`, row)
   const permitted = vi.fn()
   void term.permit().then(permitted)
   await answer()
@@ -50,12 +51,12 @@ test('a permit waits until the last batch of rows is in etcd', async () => {
 
 test('a row that changes while it is being copied is copied again', async () => {
   const { term, writes, answer } = openTerm()
-  term.put('rows/1', 1)
+  term.put('state/1', 1)
   void term.permit()
-  term.put('rows/1', 2)
+  term.put('state/1', 2)
   void term.permit()
   await answer()
-  expect(writes.map(({ put }) => new Map(put).get('rows/1'))).toEqual(['1', '2'])
+  expect(writes.map(({ put }) => new Map(put).get('state/1'))).toEqual(['1', '2'])
 })
 
 test('a term ends once a successor has written, and sends no more requests to etcd', async () => {

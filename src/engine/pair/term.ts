@@ -1,3 +1,4 @@
+import type { EtcdConversion } from '../../core/migration/etcd.ts'
 import {
   ETCD_FORMAT_VERSION,
   type EtcdEntries,
@@ -15,6 +16,7 @@ import type { PairDeps } from './deps.ts'
 export type LeadershipTermOptions = {
   /** The contents of etcd right after the election was won. */
   readonly entries: EtcdEntries
+  readonly conversion: EtcdConversion
   readonly anchor: SharedClockMapping
   /** The transaction count at the start of the leadership term. */
   readonly count: number
@@ -31,6 +33,9 @@ export type LeadershipTermOptions = {
  * One uninterrupted term as leader, during which rows are replicated to etcd one transaction at a time. A transaction
  * succeeds only if the leader key still belongs to this term and the head record is unchanged. This prevents a delayed
  * transaction from overwriting a later one.
+ *
+ * If etcd has an older format, the term begins with all converted rows in its queue. The head names the new format only
+ * in the transaction that empties the queue, so an interrupted conversion changes nothing for the next leader.
  */
 export class LeadershipTerm {
   readonly clockMapping: SharedClockMapping
@@ -43,8 +48,12 @@ export class LeadershipTerm {
   lastTransactionDurationMs: number | undefined
   readonly sinceMs: number
   readonly #deps: PairDeps
-  readonly #options: Omit<LeadershipTermOptions, 'entries'>
-  readonly #queuedRows = new Map<string, string | undefined>()
+  readonly #options: Omit<LeadershipTermOptions, 'entries' | 'conversion'>
+  readonly #queuedRows: Map<string, string | undefined>
+  /** The format in the last head that etcd confirmed. */
+  #format: number
+  /** The keys of an older format that are not yet queued for deletion. */
+  readonly #obsoleteKeys: string[]
   /** A copy of the silences that were last queued for replication, used to detect changes. */
   #lastQueuedExtraRows: Map<string, string>
   #permitWaiters: ((permit: LeadershipCheckResult) => void)[] = []
@@ -56,12 +65,15 @@ export class LeadershipTerm {
   #isReplicating = false
   #endFailure: LeadershipCheckResult | undefined
 
-  constructor(deps: PairDeps, { entries, ...options }: LeadershipTermOptions) {
+  constructor(deps: PairDeps, { entries, conversion, ...options }: LeadershipTermOptions) {
     this.#deps = deps
     this.#options = options
     this.clockMapping = options.anchor
     this.key = entries.get(LEADER_KEY)
     this.#head = entries.get(HEAD_KEY)
+    this.#queuedRows = new Map(conversion.writes)
+    this.#format = parseHead(this.#head)?.format ?? ETCD_FORMAT_VERSION
+    this.#obsoleteKeys = [...conversion.obsoleteKeys]
     this.transactionCount = options.count
     this.#lastAttemptedCount = options.count
     this.#lastRowChangeCount = options.count
@@ -160,10 +172,12 @@ export class LeadershipTerm {
     if (!result.isWritten) return this.#handleConflict(result.found)
     this.#head = text
     this.transactionCount = head.count
+    this.#format = head.format
     this.#isFullyReplicated = head.whole
     this.#lastWriteMs = startedMs
     this.lastTransactionDurationMs = clock.now().monoMs - startedMs
     for (const [path, row] of batch) if (this.#queuedRows.get(path) === row) this.#queuedRows.delete(path)
+    if (isLastBatch) for (const path of this.#obsoleteKeys.splice(0)) this.put(path, undefined)
     this.#resolveWaiters(waiterCount, { ok: true })
     this.#setError(undefined)
   }
@@ -173,7 +187,7 @@ export class LeadershipTerm {
     this.#lastAttemptedCount += 1
     if (hasRows) this.#lastRowChangeCount = this.#lastAttemptedCount
     return {
-      format: ETCD_FORMAT_VERSION,
+      format: isLastBatch ? ETCD_FORMAT_VERSION : this.#format,
       count: this.#lastAttemptedCount,
       rowsAt: this.#lastRowChangeCount,
       whole: this.#isFullyReplicated || isLastBatch,

@@ -1,4 +1,5 @@
 import type { AlertUpdate } from '../../../src/core/alert-catalog/types.ts'
+import { ROWS_KEY_PREFIX } from '../../../src/core/pair/records.ts'
 import { failure } from '../../../src/core/result.ts'
 import { toDurableSnapshot } from '../../../src/core/state/apply.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../../src/core/state/initial.ts'
@@ -10,6 +11,7 @@ import type { SharedStore, SharedStoreResult } from '../../../src/ports/pair.ts'
 import type { DeviceOutcome, OutletReading, PowerDevice } from '../../../src/ports/power-device.ts'
 import type { HostProber } from '../../../src/ports/probe.ts'
 import type { OrderResponse } from '../../../src/ports/updates.ts'
+import { removeOldSecrets } from '../../../src/store/migration/secrets.ts'
 import { rowValidationError } from '../../../src/store/rows.ts'
 import { applyChanges } from '../../support/core/apply-changes.ts'
 import { FakeBreadcrumbs } from '../../support/engine/fakes.ts'
@@ -82,6 +84,7 @@ export class Instance {
       state: () => engine.state,
       dispatch: (input) => engine.dispatch(input),
       validateRow: rowValidationError,
+      removeOldSecrets,
       replicatedSilences: { ownsPath: () => false, read: () => undefined, replace: () => {} },
       position: { load: () => this.position, save: (position) => (this.position = position) },
       describeInstance: () => this.about,
@@ -161,7 +164,7 @@ export class Instance {
       revoke: (lease) => call(() => etcd.revoke(lease)),
       read: (folders) => call<{ entries: Map<string, string> }>(() => etcd.read(folders)),
       write: (write) => {
-        if (this.strayMs !== undefined && write.put.some(([key]) => key.startsWith('rows/'))) {
+        if (this.strayMs !== undefined && write.put.some(([key]) => key.startsWith(ROWS_KEY_PREFIX))) {
           time.after(this.strayMs, () => etcd.write(write))
           this.strayMs = undefined
           return clock.arrive(TIMEOUT_MS, () => NO_ANSWER)

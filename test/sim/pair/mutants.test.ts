@@ -5,8 +5,11 @@ import { likelyFirst, mutateModule } from '../mutate.ts'
 import { POWER_STORIES } from './power-stories.ts'
 import { type Program, type Story, tell } from './site.ts'
 import { STATE_STORIES } from './state-stories.ts'
+import { UPGRADE_STORIES } from './upgrade-stories.ts'
 
-const STORIES = Object.entries<Story>({ ...POWER_STORIES, ...STATE_STORIES }).map(([name, story]) => ({ name, story }))
+const STORIES = Object.entries<Story>({ ...POWER_STORIES, ...STATE_STORIES, ...UPGRADE_STORIES }).map(
+  ([name, story]) => ({ name, story }),
+)
 
 const engine = (file: string, from: string, to: string) => edit(`../engine/${file}`, from, to)
 const without = (guard: string) =>
@@ -113,6 +116,17 @@ const MUTANTS: readonly Mutant[] = [
     first: 'a host that answers another',
   },
   { name: 'the guard alone is missing', edits: without('alone'), first: 'without a witness' },
+  { name: 'the guard older-instance is missing', edits: without('older-instance'), first: 'nothing is cut until' },
+  {
+    name: 'a new instance does not let an older one lead',
+    edits: engine('pair/election.ts', 'shouldOlderMemberLead(self, others, this.head)', 'false'),
+    first: 'an older instance gets the time',
+  },
+  {
+    name: 'the first transaction of a conversion names the new format',
+    edits: engine('pair/term.ts', 'isLastBatch ? ETCD_FORMAT_VERSION : this.#format', 'ETCD_FORMAT_VERSION'),
+    first: 'an outlet that 0.10.0 left off is turned on if',
+  },
 ]
 
 async function run(mutant: Mutant): Promise<void> {

@@ -66,7 +66,7 @@ export const STATE_STORIES = {
     await site.a.order(PAUSE)
     assert((await site.a.order(RESUME)).ok)
     await site.pass(5_000)
-    assert.equal(site.etcd.read([`${ROWS_KEY_PREFIX}claims/`]).entries.size, 0)
+    assert.equal(site.etcd.read([`${ROWS_KEY_PREFIX}requests/`]).entries.size, 0)
   },
   async 'a leader stays the leader if the response to a transaction is lost'(site) {
     await site.open()
@@ -172,7 +172,7 @@ export const STATE_STORIES = {
   async 'no instance leads if etcd holds a newer format or the keys of another program'(site) {
     site.a.start()
     for (const [text, said] of [
-      ['{"format":2}', /Upgrade this instance/],
+      ['{"format":3}', /Upgrade this instance/],
       ['blue', /Choose another prefix/],
     ] as const) {
       site.etcd.write({ expect: {}, put: [[HEAD_KEY, text]] })
@@ -185,6 +185,6 @@ export const STATE_STORIES = {
     await site.open()
     site.etcd.write({ expect: {}, put: [[`${ROWS_KEY_PREFIX}hosts/pve1`, '{"host":']] })
     await site.a.stop()
-    assert.match(doubt(await site.successor()), /rows\/hosts\/pve1 is unreadable/)
+    assert.match(doubt(await site.successor()), /state\/hosts\/pve1 is unreadable/)
   },
 } satisfies Record<string, Story>

@@ -50,6 +50,8 @@ export type MultiInstanceStatus = {
   readonly vantages: Readonly<Record<string, SharedVerdicts>>
   /** The names of the other instances that only observe, and therefore never take over. */
   readonly observers?: readonly string[]
+  /** The names of the running instances that cannot read what this one writes to etcd. */
+  readonly olderInstances?: readonly string[]
   /** The places of the other running instances that can take over. */
   readonly otherPlaces?: readonly InstancePlace[]
   /**

@@ -145,6 +145,7 @@ const UNNOTICEABLE = {
   'protected-outlet': ['gap', 'no host may be mapped to such an outlet, and the owner never orders a cut'],
   'order-stale': ['gap', 'the owner never orders a cut or a recovery test'],
   'former-leader': ['gap', 'no leader is stopped within the seconds for which an outlet is off'],
+  'older-instance': ['gap', 'all instances of a site have the same version'],
   'split-brain-risk': ['gap', 'partitions are symmetric, so the nodes disagree only for seconds'],
 } as const satisfies Partial<Record<GuardCode, readonly [Survivor['kind'], string]>>
 
