@@ -1,42 +1,13 @@
-import { spawnSync } from 'node:child_process'
-import { closeSync, openSync, readdirSync, truncateSync, writeSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import type { DaemonProcess } from './site/daemon-process.ts'
 import { openSite } from './site/lab-site.ts'
+import { fill, free, missingSmallDisk, onSmallDisk } from './site/small-disk.ts'
 import { PATIENCE_MS, until } from './site/until.ts'
 
-/** Returns a wrapper command that mounts a small disk on the folder, in a private mount namespace. */
-function onSmallDisk(folder: string): string[] {
-  const user = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user']
-  const script = 'folder=$1; shift; mount -t tmpfs -o size=6m none "$folder" && exec "$@"'
-  return ['unshare', ...user, '--mount', 'sh', '-c', script, 'sh', folder]
-}
-
-function whyNot(): string | undefined {
-  const [program = '', ...line] = onSmallDisk('/mnt')
-  if (spawnSync(program, [...line, 'true']).status === 0) return undefined
-  return 'a small disk cannot be mounted in a namespace here'
-}
-
-const reason = whyNot()
+const reason = missingSmallDisk()
 if (reason !== undefined) console.warn(`skipped: the daemon on a full disk: ${reason}`)
-
-const ballast = (daemon: DaemonProcess) => join(daemon.stateDirectory, 'ballast')
-
-function fill(daemon: DaemonProcess): void {
-  const file = openSync(ballast(daemon), 'a')
-  for (const size of [65_536, 4_096, 64, 1]) {
-    try {
-      for (;;) writeSync(file, Buffer.alloc(size))
-    } catch {
-      // The disk has no room for another write of this size.
-    }
-  }
-  closeSync(file)
-}
-
-const free = (daemon: DaemonProcess) => truncateSync(ballast(daemon), 0)
 
 const healthIs = (daemon: DaemonProcess, status: number) =>
   until(async () => (await daemon.get('/healthz')).status === status)

@@ -6,13 +6,7 @@ import { homeLabWithUps } from '../../src/lab/world/index.ts'
 import { openAlertSite } from './site/alert-site.ts'
 import { openSite, PATIENT_TIMING } from './site/lab-site.ts'
 import { configurePower } from './site/power-site.ts'
-
-/** Returns a wrapper command that makes the folder read-only, in a private mount namespace. */
-function withReadOnly(folder: string): string[] {
-  const user = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user']
-  const script = 'folder=$1; shift; mount --bind "$folder" "$folder" && mount -o remount,ro,bind "$folder" && exec "$@"'
-  return ['unshare', ...user, '--mount', 'sh', '-c', script, 'sh', folder]
-}
+import { withReadOnly } from './site/small-disk.ts'
 
 const [program = '', ...line] = withReadOnly(tmpdir())
 const canMount = spawnSync(program, [...line, 'true']).status === 0

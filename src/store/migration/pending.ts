@@ -22,7 +22,7 @@ export type MigrationOptions = {
 
 /** An attempt converts the state twice, so it is not repeated for every write. */
 const RETRY_MS = 3_000
-const WRITE_FAILED = 'Could not save the migrated state'
+const WRITE_FAILED = 'Could not save the state'
 
 /**
  * A migration that is not on disk yet. Until it is, the migration is staged: it has run in a transaction that stays open,
