@@ -57,6 +57,13 @@ test('differences between configurations are reported, except for machine-specif
   expect(describeInstanceMismatch(member('wd1', SITE), [otherVersion])).toBe('wd2 runs version 2, but wd1 runs 1.')
 })
 
+test('a default that is spelled out does not make the settings of a pair differ', () => {
+  const ups = 'units: [{ name: rack, server: 192.0.2.8 }], hosts: [{ host: pve1, units: [rack] }]'
+  const digest = (more: string) => computeConfigDigests(load(SECURE, `${SITE}\n${more}`))
+  expect(digest(`ups: { ${ups}, stayUp: true }\nguests: { restart: false }`)).toEqual(digest(`ups: { ${ups} }`))
+  expect(digest(`ups: { ${ups}, stayUp: false }`)).not.toEqual(digest(`ups: { ${ups} }`))
+})
+
 test('the alert about etcd ends once the watchdog runs without `pair`', () => {
   const start = { wallMs: 0, bootId: 'boot', monoMs: 0 }
   const inputs = [

@@ -17,7 +17,7 @@ const MACHINE_SPECIFIC_KEYS = /^(?:runsHere|sender)$|File$/
  */
 export function computeConfigDigests(configuration: Configuration): Record<string, string> {
   const { file, stateDirectory, runsIn, http, log, history, netconsole, references, ...portable } = configuration
-  // `variables` and `undecidedRepairs` say how the settings were written, and not what they are.
+  // `variables`, `undecidedRepairs` and `staysUpByDefault` say how the settings were written, and not what they are.
   const { variables, undecidedRepairs, alerting, ups, pair, ...shared } = portable
   const { witnesses, aloneForMs, whenAlone, leaseMs } = pair ?? {}
   const sections = {
