@@ -30,7 +30,7 @@ const inDryRun = (state: State): State => ({ ...state, policy: { ...state.policy
 
 function installing(run: object = {}): State {
   const hosts = [{ host: 'pve2', upgrade: { state: 'running' } }]
-  return healthySiteState({ updateRuns: { run: { hosts, ...run } } as unknown as State['updateRuns'] })
+  return healthySiteState({ updateRuns: { run: { kind: 'update', hosts, ...run } } as unknown as State['updateRuns'] })
 }
 
 function onMainsAgain(outage: PowerOutage): State {

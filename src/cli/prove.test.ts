@@ -60,7 +60,7 @@ test.skipIf(missingTerminal)(
       line.type(`${answer}\r`)
       expect(await line.ended).toBe(status)
     }
-    expect(night.run.isProof).toBe(true)
+    expect(night.run.kind).toMatch(/-test$/)
   },
 )
 
@@ -79,7 +79,7 @@ test.for([
   const { night, verify } = await openCluster()
   night.swapPlugs('pve2', 'pve3')
   const following = verify(`${host} --drain --accept-risk --yes`)
-  await expect.poll(() => night.run?.isProof).toBe(true)
+  await expect.poll(() => night.run?.kind).toMatch(/-test$/)
   night.settles()
   expect(await following).toEqual(says(exit, words))
 })

@@ -1,5 +1,6 @@
 import { SystemClock } from '../app/system-clock.ts'
 import { toPolicy } from '../config/policy.ts'
+import { finishState } from '../core/migration/finish.ts'
 import { toExportedSnapshot } from '../core/plan/snapshot.ts'
 import { initialState } from '../core/state/initial.ts'
 import type { Cli } from './cli.ts'
@@ -18,8 +19,7 @@ export function exportStoredState(cli: Cli, client: Client, requestFailure: CliF
   }
   cli.terminal.err('The watchdog is not running, so the export has its stored state, but no probe results or readings.')
   const now = new SystemClock().now()
-  return {
-    ok: true,
-    value: toExportedSnapshot(initialState(stored.snapshot, toPolicy(loaded.configuration), now), now),
-  }
+  const policy = toPolicy(loaded.configuration)
+  const state = initialState(finishState(stored.snapshot, policy.hosts), policy, now)
+  return { ok: true, value: toExportedSnapshot(state, now) }
 }

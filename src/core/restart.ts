@@ -1,6 +1,7 @@
 import { runsWatchdog } from './dependencies/queries.ts'
 import { forgetUnconfigured } from './forget.ts'
 import { formatDurationText } from './format.ts'
+import { listFinishedRows } from './migration/finish.ts'
 import { getSlowestCommandMs } from './operations/command.ts'
 import { startTurningOn } from './operations/turning-off.ts'
 import { reportOutletConflicts } from './power/outlet-conflicts.ts'
@@ -9,11 +10,10 @@ import { endRequest } from './power/requests.ts'
 import { activeUpdateRun, currentHost } from './queries/active-update.ts'
 import { getRunDisplayName } from './queries/proofs.ts'
 import { activePowerOutage } from './queries/supply.ts'
-import { migrateProvenOutlets } from './recovery/verification.ts'
 import type { Draft } from './state/draft.ts'
 import { OPERATION_NAMES, type OutletProgress, outletKey, type PowerOperation } from './state/features/power.ts'
 import { getMeta, getRoundState } from './state/initial.ts'
-import type { Input, LoadedBreadcrumb, State } from './state/types.ts'
+import type { HostRecord, Input, LoadedBreadcrumb, Meta, State } from './state/types.ts'
 import { addMs, elapsedMs } from './time.ts'
 
 type StartedInput = Extract<Input, { kind: 'started' }>
@@ -35,7 +35,8 @@ export function resumeAfterRestart(
     `The watchdog started (${draft.state.policy.mode}) ${describeUnfinishedWork(draft.state, openOperations)}.`,
     { facts: { mode: draft.state.policy.mode } },
   )
-  migrateProvenOutlets(draft)
+  for (const { collection, key, value } of listFinishedRows(draft.state, draft.state.policy.hosts))
+    draft.put(collection, key, value as HostRecord | Meta)
   reportOutletConflicts(draft)
   if (stateLossReason !== undefined) draft.report('store-corrupt', stateLossReason)
   for (const { id } of Object.values(draft.state.commands)) draft.put('commands', id, undefined)

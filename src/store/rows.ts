@@ -1,7 +1,8 @@
 import { z } from 'zod'
 import { APPLICATION_PROTOCOLS, PERIOD_STATES, RESTART_STAGES } from '../core/state/features/applications.ts'
 import { REQUEST_PURPOSES } from '../core/state/features/power.ts'
-import { HOST_STEPS } from '../core/state/features/updates.ts'
+import { START_PURPOSES } from '../core/state/features/starts.ts'
+import { HOST_STEPS, RUN_KINDS } from '../core/state/features/updates.ts'
 import type { DurableCollectionName, DurableCollections } from '../core/state/types.ts'
 
 /**
@@ -58,7 +59,7 @@ const hostRowSchema = z.looseObject({
   waking: z
     .looseObject({
       since: timestampSchema,
-      purpose: z.enum(['recovery', 'operator']),
+      purpose: z.enum(START_PURPOSES),
       ranAt: timestampSchema.optional(),
       firstSentAt: timestampSchema.optional(),
       sentAt: timestampSchema.optional(),
@@ -90,7 +91,7 @@ const hostRowSchema = z.looseObject({
   verifying: z
     .looseObject({
       operation: z.string(),
-      outlets: z.array(z.string()).readonly().optional(),
+      outlets: z.array(z.string()).readonly(),
       stoppedResponding: z.boolean(),
       offAt: timestampSchema.optional(),
       onAt: timestampSchema.optional(),
@@ -334,6 +335,7 @@ const hostUpdateSchema = z.looseObject({
 
 const updateRunRowSchema = z.looseObject({
   id: z.string(),
+  kind: z.enum(RUN_KINDS),
   startedAt: timestampSchema,
   turn: z.number(),
   hosts: z.array(hostUpdateSchema).readonly(),
@@ -451,7 +453,6 @@ const metaRowSchema = z.looseObject({
   forcedDryRun: z.string().optional(),
   clusterSizes: z.record(z.string(), z.number()).optional(),
   clusterNodes: z.record(z.string(), stringListSchema).optional(),
-  recordsProvenOutlets: z.boolean().optional(),
   inheritedPowerOns: z.record(z.string(), z.looseObject({ operation: z.string(), until: timestampSchema })).optional(),
   takeovers: z.array(timestampSchema).readonly().optional(),
   successor: z.string().optional(),

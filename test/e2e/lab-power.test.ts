@@ -1,8 +1,8 @@
 import { afterEach, expect, test } from 'vitest'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import { watchCluster } from '../../src/clients/proxmox/watch.ts'
+import { OLD_CEPH_FLAGS } from '../../src/core/migration/rows/power-outages.ts'
 import type { PowerPlanClusterAction } from '../../src/core/state/features/cluster-actions.ts'
-import { LEGACY_CEPH_FLAGS } from '../../src/core/ups/ha/ceph-flags.ts'
 import { createDisarmStore, DisarmService } from '../../src/engine/node-watchdog/disarm-service.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { type ClusterSpec, homeLabWithCluster } from '../../src/lab/world/index.ts'
@@ -91,6 +91,6 @@ test('shutting down a locked guest fails with the reason, and Ceph flags set by 
     outcome: 'done',
   })
   expect([...(flags ?? [])]).toEqual(['noout', 'pause'])
-  await run({ do: 'ceph-flags', cluster: 'home', set: false, flags: LEGACY_CEPH_FLAGS })
+  await run({ do: 'ceph-flags', cluster: 'home', set: false, flags: OLD_CEPH_FLAGS })
   expect([...(flags ?? [])]).toEqual([])
 })

@@ -72,7 +72,7 @@ test.for<[string, string, (site: GuestSite) => unknown]>([
 })
 
 function markAsOwnGuest({ core, parts }: GuestSite): void {
-  const guest = { id: WEB, vmid: 100, name: 'web', storages: [], isStopped: false, isManagedByHa: false }
+  const guest = { id: WEB, vmid: 100, name: 'web', storages: [], isStopped: false, hasRun: true, isManagedByHa: false }
   const providers = [{ cluster: 'main', node: 'pve1', guest, knownBy: 'tag' }] as const
   const service = { kind: 'watchdog', name: '', addresses: [], providers, unknownHosts: [] } as const
   const map = { ...getDependencies(core.state), services: [service] }

@@ -133,7 +133,11 @@ export const powerCutBlockedRule = <Code extends string>(
 
 function describeRunWork(state: State): string {
   const run = activeUpdateRun(state)
-  return run?.drain ? 'drained or refilled' : run?.isProof ? 'tested' : 'updated'
+  return run === undefined || run.kind === 'update'
+    ? 'updated'
+    : run.kind === 'drain'
+      ? 'drained or refilled'
+      : 'tested'
 }
 
 const pausedRule = powerCutBlockedRule('paused', 'operator', 'recovery')

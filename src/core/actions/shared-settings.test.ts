@@ -9,7 +9,7 @@ const outage = (phase: string, progress?: object, step = 'running') => ({
   },
 })
 const update = (marks: object) => ({
-  updateRuns: { one: { hosts: [{ host: 'pve1', cluster: 'home', step: 'rebooting', ...marks }] } },
+  updateRuns: { one: { kind: 'update', hosts: [{ host: 'pve1', cluster: 'home', step: 'rebooting', ...marks }] } },
 })
 const disarm = (more = {}) => ({
   disarms: { 'home/pve2': disarmRowFixture({ node: 'pve2', mustRearmHa: true, ...more }) },

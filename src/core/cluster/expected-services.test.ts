@@ -142,12 +142,11 @@ test('a NAS is still wedged if a service that its owner probes fails', () => {
 test.each([
   ['refuses', 'up'],
   ['answers', 'wedged'],
-] as const)('after an upgrade, a wedged host whose port at first %s is %s', (behaviour, verdict) => {
-  // Without Proxmox, the state is the one that an older version writes.
+] as const)('once Proxmox is connected, a wedged host whose port at first %s is %s', (behaviour, verdict) => {
   const watchdog = new Watchdog(NODE, NAS)
   watchdog.watch(behaviour)
-  expect(watchdog.watch('refuses')).toBe('wedged')
   expect(watchdog.state.hosts.nas?.proxmoxPortAddress).toBeUndefined()
+  expect(watchdog.watch('refuses')).toBe('wedged')
   expect(watchdog.restart().connect(['pve1']).watch('refuses')).toBe(verdict)
 })
 

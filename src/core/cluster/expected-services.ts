@@ -27,18 +27,29 @@ export function isProxmoxAnswer({ channel, says, proves }: Evidence): boolean {
   return channel === PROXMOX_PROBE && says === 'life' && proves === 'userland'
 }
 
-/** Stores the first answer on port 8006, unless the site has no Proxmox connection and the answer is expected anyway. */
+/**
+ * Stores the first answer on port 8006. A site without a Proxmox connection expects the answer anyway, and stores it only
+ * once it stops, so that a connection that is added meanwhile does not make a wedged host look healthy.
+ */
 export function recordProxmoxAnswer(draft: Draft, host: HostPolicy, results: readonly Evidence[]): void {
-  if (host.node !== NOT_A_NODE && getClusterFeeds(draft.state).peersConfigured.length === 0) return
-  if (draft.state.hosts[host.name]?.proxmoxPortAddress !== host.address && results.some(isProxmoxAnswer))
+  if (hasAnsweredAsProxmox(draft.state, host)) return
+  const isExpectedAnyway = host.node !== NOT_A_NODE && getClusterFeeds(draft.state).peersConfigured.length === 0
+  if (isExpectedAnyway ? hasStoppedAnswering(draft.state, host) : results.some(isProxmoxAnswer))
     draft.updateHostRecord(host.name, { proxmoxPortAddress: host.address })
 }
 
+/** An outage is timed only if the host was seen up, which without another service takes an answer on port 8006. */
+function hasStoppedAnswering(state: State, { name, channels }: HostPolicy): boolean {
+  const { outage, proxmoxPortAddress } = state.hosts[name] ?? {}
+  if (outage?.verdict !== 'wedged' || outage.recoveredAt !== undefined || outage.noticeMs === undefined) return false
+  return (
+    proxmoxPortAddress === undefined &&
+    channels.every((probe) => probe.name === PROXMOX_PROBE || probe.proves !== 'userland')
+  )
+}
+
 function hasAnsweredAsProxmox(state: State, { name, address }: HostPolicy): boolean {
-  const { proxmoxPortAddress, outage } = state.hosts[name] ?? {}
-  if (proxmoxPortAddress !== undefined) return proxmoxPortAddress === address
-  // Older versions did not store the answer, but they timed an outage only if they had seen the host up.
-  return outage?.verdict === 'wedged' && outage.recoveredAt === undefined && outage.noticeMs !== undefined
+  return state.hosts[name]?.proxmoxPortAddress === address
 }
 
 /** Only the owner or Proxmox can rule a host out. A Proxmox that cannot be read may be on this very host. */

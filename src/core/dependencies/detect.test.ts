@@ -203,8 +203,6 @@ describe('the providers of services', () => {
     const presumed = map(sources, stopped(router))
     expect(answer(presumed)).toEqual(['guest it (100) on pve1'])
     expect(answer(map(sources, stopped({}), presumed))).toEqual([])
-    const released = JSON.parse(JSON.stringify(presumed, (key, value) => (key === 'hasRun' ? undefined : value)))
-    expect(answer(map(sources, stopped({}), released))).toEqual([])
   })
 
   it('a router that has run and is stopped is forgotten when the address is removed from its configuration', () => {

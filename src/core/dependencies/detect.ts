@@ -252,8 +252,7 @@ function addHistory(provider: Provider, { macs }: ServiceIdentity, before: Servi
     (other) => other.cluster === cluster && other.guest?.id === guest.id && other.guest.replacedS === guest.replacedS,
   )?.guest
   const isTakenOver = guest.isStopped && !!before?.macs?.length && !overlap(macs, before.macs)
-  const ranEarlier = earlier !== undefined && (earlier.hasRun ?? !earlier.isStopped)
-  const hasRun = !isTakenOver && (guest.hasRun === true || ranEarlier)
+  const hasRun = !isTakenOver && (guest.hasRun || earlier?.hasRun === true)
   return { ...provider, guest: { ...guest, hasRun } }
 }
 
@@ -385,7 +384,7 @@ class MachineIndex {
     // A guest that has crashed or hangs reports no addresses, which does not mean that it has lost them. An address that
     // is still in its configuration is found without this memory.
     const isDisproved =
-      before.hasRun === false ||
+      !before.hasRun ||
       (before.isAddressConfigured === true && guest.running === false) ||
       (guest.running === true && guest.addresses.length > 0) ||
       (macs.length > 0 && knownBy === 'mac') ||

@@ -1,4 +1,5 @@
 import { isRecord } from '../json.ts'
+import { finishState } from './finish.ts'
 import { renameCollection, renameFields } from './names.ts'
 import { upgradeRow } from './rows/upgrade.ts'
 
@@ -21,15 +22,22 @@ export function convertState(oldState: unknown): unknown {
   return upgradeState(Object.fromEntries(renamed))
 }
 
-/** Converts a state that has today's names. */
+/** Converts a state that has today's names, and completes it with its own policy. */
 export function upgradeState(state: unknown): unknown {
   if (!isRecord(state)) return state
-  return Object.fromEntries(
+  const upgraded = Object.fromEntries(
     Object.entries(state).map(([collection, rows]) => [
       collection,
       mapRows(rows, (row) => upgradeRow(collection, row)),
     ]),
   )
+  if (!isRecord(state.policy)) return upgraded
+  try {
+    return finishState(upgraded as never, state.policy.hosts as never)
+  } catch {
+    // The reader of the file reports a malformed state.
+    return upgraded
+  }
 }
 
 function mapRows(rows: unknown, convert: (row: unknown) => unknown): unknown {

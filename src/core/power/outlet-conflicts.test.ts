@@ -147,6 +147,7 @@ describe('migrating a state from before proven outlets were stored', () => {
     const stored = healthySiteState({
       pins: { strip: pin('strip', ['pve4', 'pve2']) },
       hosts: { pve1: { host: 'pve1', cycleTimes: [], ...part } },
+      meta: { meta: { key: 'meta', epoch: 1, nextId: 1, awaitsConfiguration: true } },
     })
     const started: Input = { kind: 'started', breadcrumbs: [] }
     const state = step(initialState(stored, POLICY, at(0)), started)

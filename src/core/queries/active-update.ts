@@ -38,8 +38,7 @@ export function hasUpdateStopped({ paused }: UpdateRun): boolean {
 export function getRunPurpose(run: UpdateRun | undefined): 'update' | 'update-undo' | 'drain' | 'load-test' {
   const [host] = run?.hosts ?? []
   // A test that drains its host records when it began to do so.
-  if (run?.isProof && host?.proof?.kind === 'load-test' && host.startedAt === undefined && run.abortedBy === undefined)
-    return 'load-test'
+  if (run?.kind === 'load-test' && host?.startedAt === undefined && run.abortedBy === undefined) return 'load-test'
   if (run?.abortedBy !== undefined) return 'update-undo'
   return run?.drain === undefined ? 'update' : 'drain'
 }
@@ -60,11 +59,11 @@ export function hasOwnHaMaintenance({ updateRuns }: State, host: string): boolea
   return Object.values(updateRuns).some((run) => run.hosts.some((update) => update.host === host && update.maintenance))
 }
 
-/** Reports whether a run has ordered a reboot of the host, and had not finished with the host at the time `at`. */
+/** Reports whether a run has ordered a reboot of the host or drained it, and had not finished with it at the time `at`. */
 export function wasToldToReboot({ updateRuns }: State, name: string, at: Instant): boolean {
   return Object.values(updateRuns)
-    .flatMap(({ hosts }) => hosts)
-    .some(({ host, reboot, finishedAt = at }) => host === name && reboot !== undefined && isReached(at, finishedAt))
+    .flatMap(({ kind, hosts }) => hosts.filter(({ reboot }) => kind === 'drain' || reboot !== undefined))
+    .some(({ host, finishedAt = at }) => host === name && isReached(at, finishedAt))
 }
 
 /** Lists the temporary changes, such as HA maintenance mode, that must still be undone on the host being updated. */
@@ -92,11 +91,11 @@ export function changesToUndo(run: UpdateRun): readonly string[] {
  * because its duration includes the observation period after its update.
  */
 export function estimateRemainingMs(
-  { hosts, isProof }: UpdateRun,
+  { hosts, kind }: UpdateRun,
   canary: string | undefined,
   now: Instant,
 ): number | undefined {
-  const end = isProof && hosts[0]?.proof?.expectedEndAt
+  const end = kind === 'update' ? undefined : hosts[0]?.proof?.expectedEndAt
   if (end !== undefined) return isReached(end, now) ? undefined : Math.round(elapsedMs(now, end))
   const durationsMs = hosts.flatMap((host) =>
     host.result === 'updated' && host.host !== canary ? (hostUpdateDurationMs(host) ?? []) : [],

@@ -1,5 +1,5 @@
 import { outletKey } from '../state/features/power.ts'
-import type { OutletTestKind, OutletTestProgress, RecoveryProof, RecoveryTimes } from '../state/features/proofs.ts'
+import type { OutletTestProgress, RecoveryProof, RecoveryTimes } from '../state/features/proofs.ts'
 import type { OffCause, StartResult } from '../state/features/starts.ts'
 import type { HostUpdate, UpdateRun } from '../state/features/updates.ts'
 import type { HostPolicy } from '../state/policy.ts'
@@ -40,18 +40,15 @@ export function areOutletsProven(state: State, { name }: HostPolicy, outlets: re
  * - the power device is replaced.
  */
 export function findLatestRecoveryProof(state: State, host: HostPolicy): RecoveryProof | undefined {
-  const { proofs, mappingVerifiedAt } = state.hosts[host.name] ?? {}
-  if (proofs === undefined && mappingVerifiedAt === undefined) return undefined
-  if (findFailedStart(state, host.name, 'cut') !== undefined) return undefined
-  // Older versions stored only the time of `outlets verify`.
-  const legacyProofs: RecoveryProof[] =
-    mappingVerifiedAt === undefined ? [] : [{ at: mappingVerifiedAt, by: 'test', outlets: getPrimaryOutletKeys(host) }]
-  return [...legacyProofs, ...(proofs ?? [])].findLast(({ outlets }) => areOutletsInUseAndProven(state, host, outlets))
+  const { proofs } = state.hosts[host.name] ?? {}
+  if (proofs === undefined || findFailedStart(state, host.name, 'cut') !== undefined) return undefined
+  return proofs.findLast(({ outlets }) => areOutletsInUseAndProven(state, host, outlets))
 }
 
 /** Returns the time of the host's last successful test, unless the host has been moved to other outlets since. */
 export function findMappingVerifiedAt(state: State, host: HostPolicy): Instant | undefined {
   const { proofs, mappingVerifiedAt } = state.hosts[host.name] ?? {}
+  // Later recoveries may have pushed the test out of the list.
   const outlets = proofs?.findLast(({ by }) => by === 'test')?.outlets ?? getPrimaryOutletKeys(host)
   return areOutletsInUseAndProven(state, host, outlets) ? mappingVerifiedAt : undefined
 }
@@ -98,14 +95,9 @@ export function findActiveOutletTest(
   return run && host?.proof && { run, host, proof: host.proof }
 }
 
-export function getRunKind({ isProof, drain, hosts }: UpdateRun): 'update' | 'drain' | OutletTestKind {
-  if (drain !== undefined) return 'drain'
-  return (isProof && hosts[0]?.proof?.kind) || 'update'
-}
-
 /** Returns the name that messages use for an update run: `update`, `drain`, `recovery test` or `load test`. */
 export function getRunDisplayName(run: UpdateRun): string {
-  return getRunKind(run).replace('-', ' ')
+  return run.kind.replace('-', ' ')
 }
 
 /**

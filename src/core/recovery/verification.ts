@@ -4,7 +4,7 @@ import { areOutletsProven, findFailedStart, getPrimaryOutletKeys, hasPassedLoadT
 import type { Draft } from '../state/draft.ts'
 import { outletKey } from '../state/features/power.ts'
 import type { RecoveryProof } from '../state/features/proofs.ts'
-import { getClusterFeeds, getHostRecord, getMeta, getRoundState } from '../state/initial.ts'
+import { getClusterFeeds, getHostRecord, getRoundState } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { listHostOutlets } from '../state/policy-index.ts'
 import type { HostRecord, LiveHostState, Outage } from '../state/types.ts'
@@ -106,22 +106,6 @@ export function measureElapsedMs({ state, now }: Draft, at: Instant | undefined)
   return isSameProcess ? Math.round(elapsedMs(at, now)) : undefined
 }
 
-/**
- * Migrates state from an older version that had no `provenOutlets`. If a host's outlet mapping was verified, or a power
- * cycle has recovered the host, its configured outlets are added to `provenOutlets`. The migration runs only once, so
- * outlets that are configured later must still be verified.
- */
-export function migrateProvenOutlets(draft: Draft): void {
-  if (getMeta(draft.state).recordsProvenOutlets === true) return
-  draft.updateMeta({ recordsProvenOutlets: true })
-  for (const { name, levels } of draft.state.policy.hosts) {
-    const { cycleTimes, outage, mappingSuspect, mappingVerifiedAt } = getHostRecord(draft.state, name)
-    const hasRecovered = cycleTimes.length > 0 && (outage === undefined || outage.recoveredAt !== undefined)
-    if (mappingSuspect !== undefined || (mappingVerifiedAt === undefined && !hasRecovered)) continue
-    markOutletsProven(draft, name, levels.flat().map(outletKey))
-  }
-}
-
 /** Reports whether the host has missed a probe that was sent after its outlet was turned back on. */
 function isUnresponsiveSince({ failures, latest }: LiveHostState, { since }: MappingVerification): boolean {
   return (
@@ -135,8 +119,7 @@ function finishVerification(draft: Draft, host: HostPolicy, verifying: MappingVe
   if (boot === 'unknown' && !isReached(verifying.until, draft.now)) return draft.scheduleWakeAt(verifying.until)
   if (boot === 'new') {
     draft.updateHostRecord(host.name, { verifying: undefined })
-    // State written by older versions has no `outlets` field. Those versions always tested the host's primary outlets.
-    const { outlets = getPrimaryOutletKeys(host), onAt, offAt } = verifying
+    const { outlets, onAt, offAt } = verifying
     const times = { bootMs: measureElapsedMs(draft, onAt), downMs: measureElapsedMs(draft, offAt) }
     const hasStayedOff = findFailedStart(draft.state, host.name, 'cut') !== undefined
     storeRecoveryProof(draft, host.name, { at: draft.now, by: 'test', outlets, ...(!hasStayedOff && times) })

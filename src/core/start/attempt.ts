@@ -27,8 +27,7 @@ export function startAfterPowerOn(draft: Draft, host: HostPolicy, operation: Pow
   draft.updateHostRecord(host.name, {
     waking: {
       since: draft.now,
-      purpose: purpose === 'operator' ? 'operator' : 'recovery',
-      occasion: purpose === 'ups' || purpose === 'update' ? purpose : undefined,
+      purpose: purpose === 'operator' || purpose === 'ups' || purpose === 'update' ? purpose : 'recovery',
       after: findOffCause(draft, host, operation),
       begunBy: outlets.some(({ ref }) => isBmc(draft.state, ref)) ? 'bmc' : 'firmware',
       lowestWatts: hasMeterSettled ? 0 : operation.offWatts,
@@ -57,7 +56,7 @@ export function wakeOnRequest(draft: Draft, host: HostPolicy): boolean {
 
 /** Begins the plan's method `wake`. `after` is set if nothing else can start the host. */
 export function beginWaking(draft: Draft, { name }: HostPolicy, after: 'shutdown' | undefined): void {
-  draft.updateHostRecord(name, { waking: { since: draft.now, purpose: 'recovery', occasion: 'ups', after } })
+  draft.updateHostRecord(name, { waking: { since: draft.now, purpose: 'ups', after } })
 }
 
 export function endWaking(draft: Draft, name: string, result: 'failed' | 'cancelled'): void {
@@ -68,8 +67,8 @@ export function endWaking(draft: Draft, name: string, result: 'failed' | 'cancel
 }
 
 /** Such an attempt stands for no power cycle, and only undoes the plan's own shutdown. */
-function isPlannedWaking({ occasion, begunBy }: StartAttempt): boolean {
-  return occasion === 'ups' && begunBy === undefined
+function isPlannedWaking({ purpose, begunBy }: StartAttempt): boolean {
+  return purpose === 'ups' && begunBy === undefined
 }
 
 /** Applies the next means, until the host replies, its boot grace period expires, or its power is switched again. */
@@ -120,7 +119,7 @@ function applyNextMeans(draft: Draft, host: HostPolicy, attempt: StartAttempt, p
   const bmc = findBmcToTurnOn(draft, host, attempt)
   if (bmc !== undefined && !isHeld(draft, host, attempt)) return turnOnThroughBmc(draft, host, attempt, bmc)
   // After a power failure, a packet waits until the plan gives the host its turn.
-  if (attempt.occasion !== 'ups' && isPacketDue(draft, host, attempt, power)) wake(draft, host, attempt, power)
+  if (attempt.purpose !== 'ups' && isPacketDue(draft, host, attempt, power)) wake(draft, host, attempt, power)
   else recordIfStayedOff(draft, host, attempt, power)
 }
 
@@ -134,8 +133,8 @@ function isOffOrBeingSwitched(state: State, { name, levels }: HostPolicy, attemp
   })
 }
 
-function getRequestPurpose({ purpose, occasion }: StartAttempt) {
-  return occasion === undefined || occasion === 'blackout' ? purpose : occasion
+function getRequestPurpose({ purpose }: StartAttempt) {
+  return purpose === 'blackout' ? 'recovery' : purpose
 }
 
 /** A start has the holds of the power cycle that it stands for, except that it needs no store. */
@@ -145,12 +144,12 @@ function isHeld({ state, now }: Draft, { name }: HostPolicy, attempt: StartAttem
 }
 
 /** `startBy` is about power failures, so it does not limit recovery or an operator. */
-function mayUse(state: State, { name }: HostPolicy, { occasion }: StartAttempt, method: 'wake' | 'outlet'): boolean {
-  return (occasion !== 'ups' && occasion !== 'blackout') || !isRuledOut(state, name, method)
+function mayUse(state: State, { name }: HostPolicy, { purpose }: StartAttempt, method: 'wake' | 'outlet'): boolean {
+  return (purpose !== 'ups' && purpose !== 'blackout') || !isRuledOut(state, name, method)
 }
 
-function getFirmwareWaitMs(state: State, host: HostPolicy, { begunBy, after, occasion }: StartAttempt): number {
-  if (begunBy === undefined || occasion === 'blackout') return 0
+function getFirmwareWaitMs(state: State, host: HostPolicy, { begunBy, after, purpose }: StartAttempt): number {
+  if (begunBy === undefined || purpose === 'blackout') return 0
   // The wait postpones the next power cycle, so an outage has it only once.
   if ((state.hosts[host.name]?.outage?.cycles ?? 0) > 1) return 0
   if (begunBy === 'firmware' && after !== undefined && doesFirmwareStayOff(state, host, after)) return 0
@@ -161,7 +160,7 @@ function getFirmwareWaitMs(state: State, host: HostPolicy, { begunBy, after, occ
 function findBmcToTurnOn({ state }: Draft, host: HostPolicy, attempt: StartAttempt): DeviceRef | undefined {
   const bmc = findBmc(state, host)
   if (bmc === undefined || attempt.begunBy !== 'firmware' || !mayUse(state, host, attempt, 'outlet')) return undefined
-  if (attempt.occasion === 'blackout' && state.policy.wakeAfterBlackout !== true) return undefined
+  if (attempt.purpose === 'blackout' && state.policy.wakeAfterBlackout !== true) return undefined
   if (state.outlets[outletKey(bmc)]?.offOnPurpose ?? state.hosts[host.name]?.mappingSuspect) return undefined
   const { reachable, identityOk, readings } = state.liveDevices[bmc.device] ?? {}
   const reading = readings?.[bmc.outlet]
@@ -208,7 +207,7 @@ export function isPacketDue(draft: Draft, host: HostPolicy, attempt: StartAttemp
  * early. After a blackout they go on, because the network switch may still be booting.
  */
 function getWakingTimeMs(state: State, host: HostPolicy, attempt: StartAttempt): number {
-  const isExtra = attempt.occasion !== 'blackout' && !isPlannedWaking(attempt) && !canWakeDirectly(state, host)
+  const isExtra = attempt.purpose !== 'blackout' && !isPlannedWaking(attempt) && !canWakeDirectly(state, host)
   return isExtra ? Math.min(START_WAIT_MS, host.bootGraceMs) : host.bootGraceMs
 }
 
@@ -238,7 +237,7 @@ function recordFirstPacket(draft: Draft, host: HostPolicy, attempt: StartAttempt
   const hasFailed = isStillOff(attempt, power) && state.hosts[name]?.outage?.shortCutAt === undefined
   const failed = begunBy !== undefined && (wasSkipped || hasFailed) ? [begunBy] : []
   draft.updateHostRecord(name, { waking: { ...attempt, failed, firstSentAt: now, sentAt: now } })
-  if (begunBy !== undefined && attempt.occasion !== 'blackout') restartBootGrace(draft, host)
+  if (begunBy !== undefined && attempt.purpose !== 'blackout') restartBootGrace(draft, host)
   const macs = [...new Set(listDestinations(state, host).map(({ mac }) => mac))]
   const sentence = `Sending Wake-on-LAN packets to ${name} (${formatList(macs) || 'through another node'}) until it responds, for up to ${formatDurationText(getWakingTimeMs(state, host, attempt))}.`
   draft.report('wake-on-lan-sent', sentence, { host: name })

@@ -44,7 +44,7 @@ export function followBlackouts(draft: Draft, host: HostPolicy): void {
   const isCurrent = seen?.bootId === now.bootId && seen.lost === undefined
   if (lastLifeAt !== undefined && failures === 0) return mark(isCurrent ? seen : { bootId: now.bootId })
   // The mark outlasts the attempt, because the power may fail again before the host has booted.
-  if (seen === undefined || verdict !== 'down' || (isCurrent && waking?.occasion === 'blackout')) return
+  if (seen === undefined || verdict !== 'down' || (isCurrent && waking?.purpose === 'blackout')) return
 
   if (lastLifeAt !== undefined && seen.lost === undefined) {
     // The signs are still there after an attempt has failed, and must not begin another.
@@ -134,7 +134,7 @@ function startAfterBlackout(draft: Draft, host: HostPolicy): void {
   const needsGrace = power.shows === 'off' || (power.shows === 'unknown' && current !== 'starting')
   draft.updateHostRecord(host.name, {
     seenRunning: { bootId: now.bootId },
-    waking: { since: now, purpose: 'recovery', occasion: 'blackout', begunBy: 'firmware' },
+    waking: { since: now, purpose: 'blackout', begunBy: 'firmware' },
     ...(needsGrace && { bootGraceUntil: addMs(now, host.bootGraceMs) }),
   })
 }

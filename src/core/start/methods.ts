@@ -33,7 +33,7 @@ import {
 /** Many hosts may be waiting for their turn, so the start of their method is rewritten only at this interval. */
 const WRITE_INTERVAL_MS = 15_000
 
-/** A host that the power failure plan wants started. Its progress stays in the plan's row, where older versions read it. */
+/** A host that the power failure plan wants started. Its progress is in the plan's row. */
 export type PlannedStart = {
   readonly host: HostPolicy
   readonly progress: HostProgress
@@ -171,7 +171,7 @@ function applyWake(draft: Draft, start: PlannedStart, limitMs: number): void {
 function sendDuePacket(draft: Draft, { host, progress, msUntilTurn, update }: PlannedStart): void {
   const { state, now } = draft
   const attempt = state.hosts[host.name]?.waking
-  if (attempt?.occasion !== 'ups') return
+  if (attempt?.purpose !== 'ups') return
   const { power } = getPresence(state, host, now)
   if (!isPacketDue(draft, host, attempt, power)) return
   const waitMs = msUntilTurn('wake')

@@ -209,7 +209,7 @@ describe('MAC addresses', () => {
     const { state } = new Bench()
     const hostPlan = { ...HOST_PLAN, startBy: ['firmware'] } as const
     expect(withLearnedMethods(state, hostPlan).startBy).toEqual(['firmware', 'wake'])
-    // A plan that an older version has stored lacks `hasOwnStartBy`.
+    // The configuration decides, and not the copy that a power failure has stored.
     const configured = new Bench({ ups: { ...PLAN, hosts: [{ ...hostPlan, hasOwnStartBy: true }] } })
     expect(withLearnedMethods(configured.state, hostPlan).startBy).toEqual(['firmware'])
   })
@@ -321,6 +321,7 @@ describe('results', () => {
     bench.record({
       verifying: {
         operation: 'plan-1',
+        outlets: ['strip/0'],
         stoppedResponding: true,
         since: bench.now,
         until: addMs(bench.now, 10 * MINUTE_MS),

@@ -36,6 +36,8 @@ import type { Policy } from './policy.ts'
 /** The part of a host's state that is persisted across watchdog restarts. */
 export type HostRecord = {
   readonly host: string
+  /** Set from a migration until `listFinishedRows` has completed the row. No other code reads it. */
+  readonly awaitsConfiguration?: true
   readonly outage?: Outage
   /**
    * If set, the host is locked out of further power cycles. The lockout ends when an operator clears it or the host has
@@ -110,7 +112,7 @@ export type HostRecord = {
   /** Set after the host was power-cycled to verify its outlets, while the watchdog waits for it to come back. */
   readonly verifying?: {
     readonly operation: string
-    readonly outlets?: readonly string[]
+    readonly outlets: readonly string[]
     readonly stoppedResponding: boolean
     /**
      * The timestamps of the power cycle:
@@ -210,8 +212,8 @@ export type Meta = {
   readonly clusterNodes?: Readonly<Record<string, readonly string[]>>
   /** The first scan for applications in each Proxmox cluster. */
   readonly firstScans?: Readonly<Record<string, FirstScanRecord>>
-  /** Whether `migrateProvenOutlets` has run on this state. It is undefined in a state written by an older version. */
-  readonly recordsProvenOutlets?: boolean
+  /** Defined from a migration until `listFinishedRows` has run. No other code reads it. */
+  readonly awaitsConfiguration?: boolean
   /** The time at which the last weekly report was due, in Unix milliseconds. It is stored before the report is sent. */
   readonly reportDueMs?: number
   /** How many weekly reports have given each open risk in full, by the fingerprint of the risk. */

@@ -98,17 +98,9 @@ export function planDrain(
     step: 'entering-maintenance',
     startedAt: now,
     storages: context.node.storages.map(({ storage }) => storage),
-    // An older version that takes over mistakes the run for an update. It waits while the host is in maintenance. After
-    // that, these two fields tell it that there is nothing to install and that the host has already rebooted.
-    work: { at: now, packages: 0, rebootReasons: ['maintenance'], restartsCluster: false },
-    reboot: {
-      bootId: '',
-      kernel: context.facts.boot.runningKernel,
-      cycles: 0,
-      survivor: findTwoNodePeer(context.clusterState, context.node.node),
-    },
+    survivor: findTwoNodePeer(context.clusterState, context.node.node),
   }
-  return { ok: true, placements, run: { ...run, isProof: true, drain: 'emptying', surveyed: true, hosts: [host] } }
+  return { ok: true, placements, run: { ...run, kind: 'drain', drain: 'emptying', surveyed: true, hosts: [host] } }
 }
 
 /** An alert about a shared storage has no node, so it is never about one host. */
@@ -189,14 +181,14 @@ export function awaitEndOfMaintenance(editor: UpdateRunEditor, observation: Upda
 /** Says whether the host can be shut down now. This is judged at every observation, because the cluster may change. */
 function judgeShutdown(editor: UpdateRunEditor, observation: UpdateObservation): Hold {
   const { state, now } = editor.draft
-  const { host, guests, reboot } = editor.host
+  const { host, guests, survivor } = editor.host
   const refuse = (reason: string) => ({ code: 'not-safe', sentence: `Do not shut ${host} down now. ${reason}` })
   const result = buildInspectedHostContext(state, observation, editor.host)
   if (!result.ok) return refuse(result.sentence)
   const { context } = result
   const { clusterState, node } = context
   const running = formatList(runningGuestsOnNode(clusterState, node.node).map(({ name }) => name))
-  const isFencingArmed = reboot?.survivor !== undefined && clusterState.ha.nodesHoldingWatchdog.length > 0
+  const isFencingArmed = survivor !== undefined && clusterState.ha.nodesHoldingWatchdog.length > 0
   if (editor.run.drain !== 'drained' || !isDrained(editor, context) || isFencingArmed) {
     const reason = running === '' ? 'HA is not prepared for it' : `It runs ${running}`
     return refuse(`${reason}. To drain it again, run proxmox-watchdog maintenance ${host} --drain.`)
@@ -211,7 +203,7 @@ function judgeShutdown(editor: UpdateRunEditor, observation: UpdateObservation):
     `${host} is drained, and it is safe to shut it down.`,
     running !== '' && `${running} will stop with it.`,
     context.runsWatchdog && `The watchdog runs on ${host}, and will be off too.`,
-    reboot?.survivor !== undefined && `Meanwhile ${reboot.survivor} will have no quorum, and cannot start guests.`,
+    survivor !== undefined && `Meanwhile ${survivor} will have no quorum, and cannot start guests.`,
   ]
   return { code: 'drained', sentence: sentences.filter((sentence) => sentence !== false).join(' ') }
 }

@@ -66,7 +66,7 @@ export function createUpdateRun(
     return failure('not-configured', 'Updates are not configured: run `proxmox-watchdog setup ssh --ssh-for updates`.')
   const activeRun = activeUpdateRun(state)
   if (activeRun !== undefined) {
-    const runLabel = activeRun.isProof ? `A ${getRunDisplayName(activeRun)}` : 'An update'
+    const runLabel = activeRun.kind === 'update' ? 'An update' : `A ${getRunDisplayName(activeRun)}`
     return failure(
       'update-in-progress',
       `${runLabel} is already in progress. Run proxmox-watchdog updates status for details.`,
@@ -93,6 +93,7 @@ export function createUpdateRun(
     policy,
     run: {
       id: 'update',
+      kind: 'update',
       by,
       startedAt: now,
       startedS: Math.floor(now.wallMs / 1_000),
@@ -207,8 +208,8 @@ function resumeUpdate(draft: Draft, run: UpdateRun, { by, now = false }: { by: s
   return { ok: true, code: 'resumed', sentence }
 }
 
-function describeUninterruptibleWork({ isProof, drain }: UpdateRun): string {
-  return `Any migration${drain ? '' : isProof ? ' or power cycle' : ', upgrade or reboot'} already in progress will finish.`
+function describeUninterruptibleWork({ kind }: UpdateRun): string {
+  return `Any migration${kind === 'drain' ? '' : kind === 'update' ? ', upgrade or reboot' : ' or power cycle'} already in progress will finish.`
 }
 
 function abortUpdate(

@@ -17,7 +17,6 @@ import type {
   UpdatesPolicy,
 } from '../state/features/updates.ts'
 import { getMeta } from '../state/initial.ts'
-import { formatUpdateProgress, isSameAction } from '../state/released-text.ts'
 import type { Instant } from '../time.ts'
 
 export const MAX_ATTEMPTS = 3
@@ -144,7 +143,7 @@ export class UpdateRunEditor {
   reportProgress(what: string, work?: UpdateActionPayload): void {
     const { host, cluster, proof } = this.host
     const activity = this.run.drain ? 'Maintenance of' : proof ? 'Testing' : 'Updating'
-    this.draft.report('update-progress', formatUpdateProgress(activity, host, what), {
+    this.draft.report('update-progress', `${activity} ${host}: ${what}.`, {
       host,
       ...(work && { facts: { action: work.do, ...('guest' in work && { guest: `${cluster}/${work.guest}` }) } }),
     })
@@ -210,8 +209,7 @@ export class UpdateRunEditor {
   }
 
   isLastAction(work: UpdateActionPayload): boolean {
-    const { host, run } = this
-    return isSameAction(run.lastAction, getActionKey(work, host), describeUpdateAction(work, host))
+    return this.run.lastAction?.key === getActionKey(work, this.host)
   }
 
   /** Reports whether the run should keep waiting for its last action to take effect. */
@@ -317,7 +315,7 @@ export function stopRun(draft: Draft, run: UpdateRun, code: string, reason: stri
  * both nodes could run the same guest.
  */
 function formatQuorumAdvice(update: HostUpdate | undefined): string {
-  const survivor = update?.step === 'booting' ? update.reboot?.survivor : undefined
+  const survivor = update?.step === 'booting' ? update.survivor : undefined
   if (survivor === undefined) return ''
   return ` Without ${update?.host}, ${survivor} has no quorum: its guests keep running, but none can start. If ${update?.host} does not return, first make sure that it is powered off, and only then run "pvecm expected 1" on ${survivor}.`
 }
@@ -328,8 +326,10 @@ const ACTION_KEY_FIELDS = [
   ...['seconds', 'pulse', 'method', 'services', 'sid', 'set', 'flags', 'force'],
 ]
 
-function getActionKey(work: UpdateActionPayload, { host }: HostUpdate): string {
-  return JSON.stringify({ ...work, host }, ACTION_KEY_FIELDS)
+export function getActionKey(work: UpdateActionPayload, { host }: HostUpdate): string {
+  // The target of a maintenance is always the host's own node.
+  const action = work.do === 'maintenance' ? { ...work, target: undefined } : work
+  return JSON.stringify({ ...action, host }, ACTION_KEY_FIELDS)
 }
 
 export function describeUpdateAction(work: UpdateActionPayload, { host, cluster }: HostUpdate): string {

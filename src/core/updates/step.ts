@@ -9,7 +9,7 @@ import {
   hasUpdateStopped,
   isAwaitingMaintenance,
 } from '../queries/active-update.ts'
-import { getRunDisplayName, getRunKind } from '../queries/proofs.ts'
+import { getRunDisplayName } from '../queries/proofs.ts'
 import type { Draft } from '../state/draft.ts'
 import type { ActionResult } from '../state/features/cluster-actions.ts'
 import { isRecoveryTestPowerCut } from '../state/features/power.ts'
@@ -88,7 +88,7 @@ function superviseOutletTest(draft: Draft): void {
   const { step } = editor.host
   const { load } = editor.proof
   if (load !== undefined && (step === 'rebooting' || step === 'observing')) collectMeterSample(editor, load)
-  if (run.isProof && step === 'observing' && !editor.isTestInProgress) finishHost(editor)
+  if (run.kind !== 'update' && step === 'observing' && !editor.isTestInProgress) finishHost(editor)
 }
 
 function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
@@ -213,7 +213,7 @@ export function advanceHostUpdate(editor: UpdateRunEditor, observation: UpdateOb
       return runRestoreStep(editor, observation, returnGuests)
     case 'observing':
       if (run.abortedBy !== undefined) return finishHost(editor)
-      return runHostStep(editor, observation, run.isProof ? preparePowerCut : observeCanary)
+      return runHostStep(editor, observation, run.kind === 'update' ? observeCanary : preparePowerCut)
   }
 }
 
@@ -285,13 +285,13 @@ function renewUpdateLease(draft: Draft): void {
   for (const lease of leases) if (lease.target !== target) endRequest(draft, lease.id)
   if (run === undefined || target === undefined) return
   const currentLease = leases.find((lease) => lease.target === target)
-  const reason = run.isProof ? `a ${getRunDisplayName(run)}` : 'a rolling update'
+  const reason = run.kind === 'update' ? 'a rolling update' : `a ${getRunDisplayName(run)}`
   acquireOrRenewLease(draft, currentLease, {
     target,
     purpose: 'update',
     by: run.by,
     reason,
-    runKind: getRunKind(run),
+    runKind: run.kind,
     blocks: ['recovery'],
   })
 }

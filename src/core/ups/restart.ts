@@ -76,14 +76,9 @@ function hostProgressAfterRestart(edit: OutageEditor, host: HostProgress): Parti
   return patch
 }
 
-/**
- * Reports whether a Wake-on-LAN packet may have been sent just before the watchdog restarted.
- *
- * Earlier versions did not record `switchedOnAt`. If a start attempt has no such timestamp, the function assumes that a
- * packet was sent.
- */
-function mayHaveSwitchedOn({ step, attempt, switchedOnAt }: HostProgress): boolean {
-  return step === 'starting' && attempt.attempts > 0 && (attempt.actionId !== undefined || switchedOnAt === undefined)
+/** Reports whether a Wake-on-LAN packet may have been sent just before the watchdog restarted. */
+function mayHaveSwitchedOn({ step, attempt }: HostProgress): boolean {
+  return step === 'starting' && attempt.attempts > 0 && attempt.actionId !== undefined
 }
 
 function resetForRetry(attempt: ActionAttempt): ActionAttempt {

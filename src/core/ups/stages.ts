@@ -9,7 +9,7 @@ import { computeHostBattery, findUrgentShutdownReason, isUnderForcedShutdown, ma
 import { shedDueAlertGuests } from './guests/alert-guests.ts'
 import { guestKey } from './guests/progress.ts'
 import { shedGuests, stopGuestsInOrder } from './guests/stop.ts'
-import { clearLegacyCephFlags } from './ha/ceph-flags.ts'
+import { clearHarmfulCephFlags } from './ha/ceph-flags.ts'
 import { releaseHaWatchdogs } from './ha/release.ts'
 import { isBatteryStatusOutdated, lastBatteryReportAt, recheckShutdownDecision } from './hosts/after-blackout.ts'
 import { advanceHostShutdown, isBatteryTooLowToWait, isQuorumLossImminent, mustOvertake } from './hosts/shutdown.ts'
@@ -31,7 +31,7 @@ export function runStages(edit: OutageEditor): void {
     runStage(edit, index)
   })
   if (edit.outage.dryRun) return
-  clearLegacyCephFlags(edit)
+  clearHarmfulCephFlags(edit)
   shedDueAlertGuests(edit)
   stopShedGuests(edit)
   recheckHaRelease(edit)

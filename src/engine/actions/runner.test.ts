@@ -7,9 +7,9 @@ import { ManualClock } from '../../../test/support/engine/manual-clock.ts'
 import { createTestRunner } from '../../../test/support/engine/runner.ts'
 import type { ClusterViews, HaStatus } from '../../core/cluster/types.ts'
 import { decide } from '../../core/decide.ts'
+import { OLD_CEPH_FLAGS } from '../../core/migration/rows/power-outages.ts'
 import type { ActionResult, ClusterAction, PowerPlanClusterAction } from '../../core/state/features/cluster-actions.ts'
 import type { State } from '../../core/state/types.ts'
-import { LEGACY_CEPH_FLAGS } from '../../core/ups/ha/ceph-flags.ts'
 import type { Action } from '../../ports/actions.ts'
 import type { ApiOutcome, TaskOutcome } from '../../ports/cluster.ts'
 import type { NodeCommand, NodeShell, ShellFailure } from '../../ports/node-shell.ts'
@@ -256,16 +256,14 @@ describe('Ceph', () => {
   test('Ceph flags are set or cleared in order, and the action fails at a refusal', async () => {
     const { cluster, run } = bench()
     await run({ do: 'ceph-flags', cluster: 'home', set: true, flags: ['noout'] })
-    await run({ do: 'ceph-flags', cluster: 'home', set: false, flags: LEGACY_CEPH_FLAGS })
+    await run({ do: 'ceph-flags', cluster: 'home', set: false, flags: OLD_CEPH_FLAGS })
     expect(cluster.acts).toMatchObject([
       { do: 'ceph-flags', flags: ['noout'], set: true },
-      { do: 'ceph-flags', flags: LEGACY_CEPH_FLAGS, set: false },
+      { do: 'ceph-flags', flags: OLD_CEPH_FLAGS, set: false },
     ])
-    expect(LEGACY_CEPH_FLAGS[0]).toBe('pause')
+    expect(OLD_CEPH_FLAGS[0]).toBe('pause')
     cluster.answer = () => refused('forbidden')
-    expect((await run({ do: 'ceph-flags', cluster: 'home', set: false, flags: LEGACY_CEPH_FLAGS })).outcome).toBe(
-      'failed',
-    )
+    expect((await run({ do: 'ceph-flags', cluster: 'home', set: false, flags: OLD_CEPH_FLAGS })).outcome).toBe('failed')
     expect(cluster.acts).toHaveLength(3)
   })
 })
@@ -380,7 +378,8 @@ describe('the gate', () => {
   test('a pause blocks an update, but not its abort or the power failure plan', async () => {
     const sent = { id: 'action-1', cluster: 'home', limitMs: 60_000 }
     const update = { ...sent, host: 'pve2', work: { do: 'end-trial' } } as const
-    const aborted = () => ({ ...paused(), updateRuns: { run: { abortedBy: 'anna' } } }) as unknown as State
+    const aborted = () =>
+      ({ ...paused(), updateRuns: { run: { kind: 'update', abortedBy: 'anna' } } }) as unknown as State
     expect(await gated(paused).runner.run(update)).toMatchObject({ code: 'paused' })
     expect(await gated(aborted).runner.run(update)).toMatchObject({ outcome: 'done' })
     expect(await gated(paused).runner.run({ ...sent, ...START })).toMatchObject({ outcome: 'done' })

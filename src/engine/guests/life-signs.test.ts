@@ -86,13 +86,13 @@ async function open(signs, fields = {}) {
     const { nowS } = getNodeTimes(deps.model(), 'pve1')
     return Math.round(measurePausesS(findSignWait(getRecord(), run), nowS) / 60)
   }
-  /** Stores a ping as version 0.7.0 did. */
-  function storeOldPing(address) {
-    const old = { ...getRecord().signs, kinds: ['agent', 'ping'], address, isOwnAddress: undefined }
+  /** Stores a ping whose address has not been confirmed. */
+  function storeUnconfirmedPing(address) {
+    const old = { ...getRecord().signs, kinds: ['agent', 'ping'], address, isOwnAddress: false }
     tracker.update(guest, ({ record, observations }) => ({ record: { ...record, signs: old }, observations }))
     tracker.save()
   }
-  return { guest, run, pinged, getRecord, countPausedMinutes, storeOldPing, journal, tracker, show, crash }
+  return { guest, run, pinged, getRecord, countPausedMinutes, storeUnconfirmedPing, journal, tracker, show, crash }
 }
 
 test.each([AGENT, PING, APPLICATION])(
@@ -177,9 +177,9 @@ test('a VM with only a passed-through card is pinged at the address that it repo
   expect([await show({}), await show({ replying: PING.address })]).toEqual([true, false])
 })
 
-test('a Docker address that an older version has stored is forgotten at once', async () => {
-  const { show, storeOldPing, getRecord } = await open(AGENT, { addresses: [DOCKER_ADDRESS] })
-  storeOldPing(DOCKER_ADDRESS)
+test('a Docker address that was stored unconfirmed is forgotten at once', async () => {
+  const { show, storeUnconfirmedPing, getRecord } = await open(AGENT, { addresses: [DOCKER_ADDRESS] })
+  storeUnconfirmedPing(DOCKER_ADDRESS)
   await show(AGENT)
   expect(getRecord().signs).toMatchObject({ kinds: ['agent'], address: undefined })
 })
@@ -188,10 +188,10 @@ test.each([
   [DOCKER_ADDRESS, 0, true],
   [PING.address, 1, false],
 ])(
-  'if an older version stored %s, whether a VM that loses its agent %i min later is awaited: %s',
+  'if %s was stored unconfirmed, whether a VM that loses its agent %i min later is awaited: %s',
   async (address, minutes, isAwaited) => {
-    const { guest, show, crash, storeOldPing } = await open({ ...AGENT, ...PING })
-    storeOldPing(address)
+    const { guest, show, crash, storeUnconfirmedPing } = await open({ ...AGENT, ...PING })
+    storeUnconfirmedPing(address)
     await show({ ...AGENT, ...PING }, minutes)
     Object.assign(guest, { addresses: [], cardAddresses: [] })
     crash()

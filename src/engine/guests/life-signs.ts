@@ -277,7 +277,7 @@ export class LifeSignWatcher {
     )
     this.#observe(guest, { missing })
     const pingAddress = kinds.includes('ping') ? address : undefined
-    const knownAddress = signs?.isOwnAddress && signs.address
+    const knownAddress = signs?.isOwnAddress ? signs.address : undefined
     if (kinds.join() !== known.join() || pingAddress !== knownAddress)
       this.#settle(guest, { kinds, address: pingAddress }, surroundings)
   }

@@ -173,9 +173,9 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
     // is running on.
     if (policy?.automatic !== true || processUptimeMs(state, clock.now()) < FIRST_RUN_DELAY_MS) return
     const { wallMs } = clock.now()
-    // Ignore finished test runs (`isProof`), which install nothing. Otherwise a test run would be mistaken for this
+    // Ignore finished tests and drains, which install nothing. Otherwise a test run would be mistaken for this
     // window's scheduled update.
-    const runs = Object.values(state.updateRuns).filter(({ isProof, ended }) => !isProof || ended === undefined)
+    const runs = Object.values(state.updateRuns).filter(({ kind, ended }) => kind === 'update' || ended === undefined)
     const endTimes = runs.map(({ ended }) => ended?.at.wallMs ?? wallMs)
     if (!isRunDue(policy.windows, minuteOfWeek(), wallMs - Math.max(this.#scheduledWallMs, ...endTimes))) return
     this.#scheduledWallMs = wallMs

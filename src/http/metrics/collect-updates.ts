@@ -17,7 +17,7 @@ export function collectUpdates(state: State, put: SampleRecorder): void {
   }
   const updatedHosts = runs
     .toReversed()
-    .flatMap(({ hosts, isProof }) => (isProof ? [] : hosts.filter(isHostUpdateDone)))
+    .flatMap(({ hosts, kind }) => (kind === 'update' ? hosts.filter(isHostUpdateDone) : []))
   for (const [host, at] of new Map(updatedHosts.map(({ host, finishedAt, since }) => [host, finishedAt ?? since]))) {
     if (state.policy.updates?.hosts.includes(host))
       put('proxmox_watchdog_update_last_success_timestamp_seconds', { host }, at.wallMs / 1_000)

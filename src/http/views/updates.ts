@@ -7,7 +7,7 @@ import {
   hasUpdateStopped,
   hostUpdateDurationMs,
 } from '../../core/queries/active-update.ts'
-import { describeOutletTestStage, getRunKind } from '../../core/queries/proofs.ts'
+import { describeOutletTestStage } from '../../core/queries/proofs.ts'
 import type { HostUpdate, Placement, UpdateRun } from '../../core/state/features/updates.ts'
 import type { State } from '../../core/state/types.ts'
 import { addMs, type Instant } from '../../core/time.ts'
@@ -40,7 +40,9 @@ export function getUpdateRunState(run: UpdateRun): UpdateRunResponse['state'] {
   if (run.abortedBy !== undefined) return 'aborting'
   // Report `running` rather than `waiting` once a host's update has started. Waiting for a migration, dpkg or a reboot
   // is a normal part of the update.
-  return run.waiting !== undefined && !run.isProof && currentHost(run)?.startedAt === undefined ? 'waiting' : 'running'
+  return run.waiting !== undefined && run.kind === 'update' && currentHost(run)?.startedAt === undefined
+    ? 'waiting'
+    : 'running'
 }
 
 export function toUpdateRunResponse({ policy }: State, run: UpdateRun, now: Instant): UpdateRunResponse {
@@ -49,7 +51,7 @@ export function toUpdateRunResponse({ policy }: State, run: UpdateRun, now: Inst
   const hold = ended === undefined ? (run.paused ?? run.waiting) : undefined
   return {
     id,
-    kind: getRunKind(run),
+    kind: run.kind,
     by,
     state,
     code: hold?.code,
@@ -59,9 +61,7 @@ export function toUpdateRunResponse({ policy }: State, run: UpdateRun, now: Inst
     ended: mapDefined(ended, ({ at }) => toPastTime(at, now)),
     leftMs: state === 'running' ? estimateRemainingMs(run, policy.updates?.canary?.host, now) : undefined,
     leftovers: ended === undefined ? changesToUndo(run) : [],
-    // A test run (`isProof`) installs nothing. Its `work` field exists only for compatibility with older watchdog
-    // versions. Omit the field, so that the test is not shown as an update.
-    hosts: run.hosts.map((host) => toHostUpdateResponse(run.isProof ? { ...host, work: undefined } : host, now)),
+    hosts: run.hosts.map((host) => toHostUpdateResponse(host, now)),
   }
 }
 

@@ -1,6 +1,7 @@
 import { expect } from 'vitest'
+import { OLD_CEPH_FLAGS } from '../../../src/core/migration/rows/power-outages.ts'
+import { upgradeRow } from '../../../src/core/migration/rows/upgrade.ts'
 import type { ClusterProgress, HostProgress, PowerOutage } from '../../../src/core/state/features/ups.ts'
-import { LEGACY_CEPH_FLAGS } from '../../../src/core/ups/ha/ceph-flags.ts'
 import { about, comesBack, HOUR, haTwo, MINUTE, night, story, three } from './story.ts'
 
 /** Rewrites the clusters of a power failure as an earlier version would have stored them. */
@@ -148,8 +149,11 @@ about('Ceph', () => {
     const site = night({ world: { ...three, ceph: true, batteryS: 7_200 }, ups: { stages } })
     site.world.mains(false)
     expect(site.until(() => site.has('power-node-off', 'pve3'), 20 * MINUTE)).toBe(true)
-    for (const flag of LEGACY_CEPH_FLAGS) site.world.cephFlags.add(flag)
-    site.upgrade((outage) => left(outage, ({ cephFlags: _, ...cluster }) => ({ ...cluster, ceph: 'set' })))
+    for (const flag of OLD_CEPH_FLAGS) site.world.cephFlags.add(flag)
+    site.upgrade((outage) => {
+      const old = left(outage, ({ cephFlags: _, ...cluster }) => ({ ...cluster, ceph: 'set' }))
+      return upgradeRow('powerOutages', old) as PowerOutage
+    })
     site.run(MINUTE)
     expect([...site.world.cephFlags]).toEqual(['noout'])
     comesBack(site)

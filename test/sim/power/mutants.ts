@@ -125,7 +125,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the flags of an earlier version stay set for the time of the failure',
-    edits: edit('ups/stages.ts', '  clearLegacyCephFlags(edit)\n', ''),
+    edits: edit('ups/stages.ts', '  clearHarmfulCephFlags(edit)\n', ''),
     first: 'Ceph that an earlier version',
   },
   {

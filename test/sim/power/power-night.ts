@@ -425,6 +425,7 @@ function dependenciesOf({ hosts, guests = [] }: WorldSpec): DependencyMap {
       name: id.replace('qemu/', 'vm'),
       isStopped: false,
       isManagedByHa: ha,
+      hasRun: true,
       storages: [storage],
     }
     return provides === undefined ? [] : [service(provides, { ...nodeOf(host), guest })]

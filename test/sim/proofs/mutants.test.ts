@@ -59,7 +59,7 @@ const MUTANTS: readonly (readonly [name: string, file: string, from: string, to:
   [
     'a changed outlet is not noticed',
     'updates/proof/cut.ts',
-    'host?.mappingHash !== mappingHash',
+    'host === undefined || host.mappingHash !== mappingHash',
     'host === undefined',
     'nothing is cut if the outlet',
   ],

@@ -44,7 +44,7 @@ export class ProofNight extends UpdateNight {
     if (!options.hasJustStarted) this.sim.runFor(this.sim.policy.startupGraceMs + this.sim.policy.intervalMs)
   }
 
-  /** Lets another version of the program make all further decisions. */
+  /** Lets another function make all further decisions. */
   handOverTo(decide: Core['decide']): void {
     this.#running.decide = decide
   }

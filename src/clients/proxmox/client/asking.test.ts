@@ -9,8 +9,8 @@ import {
 } from '../../../../test/support/clients/proxmox/pve-server.ts'
 import { ManualClock } from '../../../../test/support/engine/manual-clock.ts'
 import { InMemorySecret } from '../../../config/secret.ts'
+import { OLD_CEPH_FLAGS } from '../../../core/migration/rows/power-outages.ts'
 import type { ClusterAction } from '../../../core/state/features/cluster-actions.ts'
-import { LEGACY_CEPH_FLAGS } from '../../../core/ups/ha/ceph-flags.ts'
 import type { WritableCluster } from '../../../ports/write-access.ts'
 import { watchCluster } from '../watch.ts'
 
@@ -337,8 +337,8 @@ describe('an action', () => {
     ],
     [{ do: 'ceph-flags', set: true, flags: ['noout'] }, ['pve1: PUT /cluster/ceph/flags/noout value=1']],
     [
-      { do: 'ceph-flags', set: false, flags: LEGACY_CEPH_FLAGS },
-      LEGACY_CEPH_FLAGS.map((flag) => `pve1: PUT /cluster/ceph/flags/${flag} value=0`),
+      { do: 'ceph-flags', set: false, flags: OLD_CEPH_FLAGS },
+      OLD_CEPH_FLAGS.map((flag) => `pve1: PUT /cluster/ceph/flags/${flag} value=0`),
     ],
     [
       { do: 'stop-guest', node: 'pve1', guest: 'qemu/100', timeoutMs: 90_000 },

@@ -240,7 +240,7 @@ export const RECOVERY_ALERTS = {
         // Hosts that are booting, or being woken after a blackout, count only once that has failed.
         const names = unresponsiveHostNames(state, cluster)
         const isStarting = (name: string) =>
-          state.hosts[name]?.waking?.occasion === 'blackout' || state.liveHosts[name]?.bootingSince !== undefined
+          state.hosts[name]?.waking?.purpose === 'blackout' || state.liveHosts[name]?.bootingSince !== undefined
         // A host that has announced its shutdown falls silent before its cluster shows that it has left.
         const isLeaving = (name: string) =>
           state.hosts[name]?.announcedStop !== undefined && state.liveHosts[name]?.verdict === 'up'

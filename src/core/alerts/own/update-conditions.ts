@@ -69,7 +69,7 @@ function pausedUpdateCondition(
     },
     summary({ state }) {
       const run = activeUpdateRun(state)
-      return summary(run?.isProof && getRunDisplayName(run))
+      return summary(run === undefined || run.kind === 'update' ? undefined : getRunDisplayName(run))
     },
     describe({ state }) {
       const run = activeUpdateRun(state)

@@ -9,12 +9,10 @@ import {
 } from '../../state/features/applications.ts'
 import { MINUTE_MS } from '../../time.ts'
 import { findDown, listWatched, measureOutcomeMs } from './health.ts'
-import { COMMON_APPLICATIONS } from './ports.ts'
 
 // This file decides how an application is probed: with plain HTTP, with TLS, or only with a connection.
 
 const TRANSMISSION_PORT = 9091
-const USUAL_PATHS = new Map(COMMON_APPLICATIONS.filter(({ path }) => path !== '/').map(({ id, path }) => [id, path]))
 /** Some proxies, such as oauth2-proxy, send their sign-in page with 403. */
 const LOGIN_STATUSES = new Set([401, 403, 407])
 
@@ -119,19 +117,4 @@ export function recordProtocol(
     each.id === id && isProtocolGuessed(each) ? { ...each, protocol } : each,
   )
   return { ...record, applications, protocols: { ...record.protocols, [id]: protocol } }
-}
-
-/** An application that was found before its port had a path gets that path, at which it has not asked for a password. */
-export function adoptUsualPaths(record: ApplicationRecord): ApplicationRecord {
-  const findNewPath = (application: Application) => {
-    const path = USUAL_PATHS.get(application.id)
-    return isProtocolGuessed(application) && application.path === '/' ? path : undefined
-  }
-  const ids = record.applications.filter(findNewPath).map(({ id }) => id)
-  if (ids.length === 0) return record
-  return {
-    ...record,
-    applications: record.applications.map((each) => ({ ...each, path: findNewPath(each) ?? each.path })),
-    logins: Object.fromEntries(Object.entries(record.logins ?? {}).filter(([id]) => !ids.includes(id))),
-  }
 }

@@ -1,10 +1,25 @@
 import { isRecord } from '../../json.ts'
 import { upgradeAlertRow } from '../alerts.ts'
 import { upgradeApplicationsRow, upgradeRecordedReset } from './applications.ts'
+import { upgradeDependencyRow } from './dependencies.ts'
+import { upgradeGuestRow } from './guests.ts'
+import { upgradeHostRow } from './hosts.ts'
+import { upgradeMetaRow } from './meta.ts'
+import { upgradePowerOutageRow } from './power-outages.ts'
+import { upgradeUpdateRunRow } from './update-runs.ts'
 
 /** Each function takes a row in any older shape, under today's names. It may throw if the row is malformed. */
 const UPGRADES: ReadonlyMap<string, (row: never) => object> = new Map(
-  Object.entries({ alerts: upgradeAlertRow, guestApplications: upgradeApplicationsRow }),
+  Object.entries({
+    alerts: upgradeAlertRow,
+    dependencies: upgradeDependencyRow,
+    guestApplications: upgradeApplicationsRow,
+    guestRecords: upgradeGuestRow,
+    hosts: upgradeHostRow,
+    meta: upgradeMetaRow,
+    powerOutages: upgradePowerOutageRow,
+    updateRuns: upgradeUpdateRunRow,
+  }),
 )
 
 /** Brings a row into today's shape. A malformed row is returned as it is, so that its reader can set it aside. */

@@ -147,7 +147,7 @@ function findTransition(observation: Observation): { to: PresenceState; on?: Sig
   return { to: 'unknown' }
 }
 
-/** Reads the last known state from the fields of the record, which released versions read and write too. */
+/** Reads the last known state from the fields of the record. */
 function getRecordedState({ record, stop }: Observation): RecordedState {
   if ((record.bootGraceUntil ?? record.startingSince) !== undefined || stop?.kind === 'rebooting') return 'starting'
   if (record.standbySince !== undefined) return 'off'

@@ -178,6 +178,6 @@ export function isRepairExpected({ kind }: Recovery, { refusals }: LiveHostState
 }
 
 export function isWakingAfterBlackout({ hosts }: State, host: string): boolean {
-  const { occasion, sentAt } = hosts[host]?.waking ?? {}
-  return occasion === 'blackout' && sentAt !== undefined
+  const { purpose, sentAt } = hosts[host]?.waking ?? {}
+  return purpose === 'blackout' && sentAt !== undefined
 }

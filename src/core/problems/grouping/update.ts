@@ -36,7 +36,7 @@ function describeWait(run: UpdateRun): string | undefined {
 }
 
 function describePlannedQuorumLoss(update: HostUpdate | undefined): string | undefined {
-  const survivor = update?.reboot?.survivor
+  const survivor = update?.survivor
   const reason = update?.haRelease?.method === 'disarm' ? 'HA is disarmed' : 'HA is idle'
   return (
     survivor && `A loss of quorum is expected until ${update.host} is back. ${reason}, so ${survivor} keeps running.`
@@ -62,21 +62,22 @@ export function findUpdateCause({ state, now }: ProblemContext): Cause | undefin
   if (run === undefined) return undefined
   const current = currentHost(run)
   const hosts = listRequests(state.requests).flatMap(({ purpose, target }) => (purpose === 'update' ? [target] : []))
-  const isRebooting = current?.reboot !== undefined && hosts.includes(current.host) && run.drain === undefined
+  const isRebooting = current?.reboot !== undefined && hosts.includes(current.host)
   const finishedCount = run.hosts.filter(({ step }) => step === 'finished').length
   const common = {
     ...({ id: 'update', kind: 'update', planned: true, severity: 'info' } as const),
     ...{ hosts, clusters: isRebooting ? [current.cluster] : [], host: current?.host, cluster: current?.cluster },
-    title: run.isProof
-      ? `Planned ${getRunDisplayName(run)} of ${current?.host}`
-      : `Rolling update: ${finishedCount} of ${formatCount(run.hosts.length, 'host')} done`,
+    title:
+      run.kind !== 'update'
+        ? `Planned ${getRunDisplayName(run)} of ${current?.host}`
+        : `Rolling update: ${finishedCount} of ${formatCount(run.hosts.length, 'host')} done`,
     // In a two-node cluster, the remaining node is expected to lose quorum during the reboot. The update has disarmed
     // HA in advance.
-    expects: isRebooting && current.reboot?.survivor !== undefined ? (['PveQuorumLost'] as const) : [],
+    expects: isRebooting && current.survivor !== undefined ? (['PveQuorumLost'] as const) : [],
     sinceMs: run.startedAt.wallMs,
   }
   if (hasUpdateStopped(run)) {
-    const title = `The ${run.isProof ? `${getRunDisplayName(run)} of ${current?.host}` : 'rolling update'} has stopped`
+    const title = `The ${run.kind !== 'update' ? `${getRunDisplayName(run)} of ${current?.host}` : 'rolling update'} has stopped`
     return {
       ...common,
       planned: false,
@@ -107,7 +108,7 @@ export function findUpdateCause({ state, now }: ProblemContext): Cause | undefin
     return {
       ...common,
       detail: describeWait(run),
-      doing: run.isProof ? `Now ${stage}` : `Testing the recovery of ${current?.host}: ${stage}`,
+      doing: run.kind !== 'update' ? `Now ${stage}` : `Testing the recovery of ${current?.host}: ${stage}`,
       due,
     }
   }

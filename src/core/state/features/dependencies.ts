@@ -40,8 +40,8 @@ export type Provider = {
     readonly vmid: number
     readonly name: string
     readonly isStopped: boolean
-    /** Whether the guest has been seen running as the provider. Older versions did not store this. */
-    readonly hasRun?: boolean
+    /** Whether the guest has been seen running as the provider. */
+    readonly hasRun: boolean
     /** Set if the service's address was in the guest's configuration, instead of being reported by the guest. */
     readonly isAddressConfigured?: true
     /** Tells the guest from an earlier one with its ID. */

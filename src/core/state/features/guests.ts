@@ -86,8 +86,8 @@ export type LifeSigns = {
   readonly kinds: readonly LifeSign[]
   /** The address that replies to pings. */
   readonly address?: string
-  /** Set once `address` has been seen on one of its own cards. Version 0.7.0 also stored those of tunnels and bridges. */
-  readonly isOwnAddress?: true
+  /** Whether `address` has been seen on one of its own cards. Undefined if there is no address. */
+  readonly isOwnAddress?: boolean
   /** The guest owes no sign for the failures up to this time, or for this many resets. */
   readonly atS: number
   readonly resetCount: number

@@ -54,21 +54,15 @@ export type OutletTestOptions = {
 /** The power draw in watts of each metered outlet at one moment, keyed by `DEVICE/OUTLET`. */
 export type MeterSample = Readonly<Record<string, number>>
 
-/**
- * The progress of a recovery test or load test.
- *
- * A test runs as part of a rolling update, which an older watchdog version may take over after a leader change. Tests
- * therefore add no update steps of their own. The older version ignores this record, finds nothing to update, and puts
- * the host back into service.
- */
+/** The progress of a test. It uses the steps of an update to empty its host and to put it back into service. */
 export type OutletTestProgress = {
   readonly kind: OutletTestKind
   /**
    * The outlets under test. `mappingHash` is used to detect whether a configuration reload has changed these outlets or
-   * their devices.
+   * their devices. A timer test has no outlets and no hash.
    */
   readonly outlets: readonly string[]
-  readonly mappingHash: string
+  readonly mappingHash?: string
   /** A rough estimate of when the host will be back in service. */
   readonly expectedEndAt: Instant
   readonly acceptsRisk?: boolean

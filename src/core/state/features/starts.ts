@@ -31,12 +31,13 @@ export type MacAddresses = {
   readonly hasFailed?: true
 }
 
+/** `ups` is a start by the power failure plan, and `blackout` one after a power failure that shut nothing down. */
+export const START_PURPOSES = ['recovery', 'operator', 'ups', 'update', 'blackout'] as const
+
 /** An attempt to start a host that has power. It lasts until the host replies or its boot grace period ends. */
 export type StartAttempt = {
   readonly since: Instant
-  /** Older versions reject any other value, so `occasion` tells the automatic attempts apart. */
-  readonly purpose: 'recovery' | 'operator'
-  readonly occasion?: 'ups' | 'update' | 'blackout'
+  readonly purpose: (typeof START_PURPOSES)[number]
   /** It is undefined if the host may not have been off. The result is then not remembered. */
   readonly after?: OffCause
   /** The means that was applied when the attempt began. It is undefined if the host has had power all along. */

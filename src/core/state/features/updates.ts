@@ -59,9 +59,13 @@ export type UpdateOrder = { readonly by: string } & (
   | { readonly order: 'abort'; readonly force?: boolean }
 )
 
-/** The record of a rolling update. Only one update can be active at a time. Records of recent updates are kept. */
+/** Every kind but `update` works on a single host, and installs nothing. */
+export const RUN_KINDS = ['update', 'drain', 'recovery-test', 'load-test', 'timer-test'] as const
+
+/** The record of a rolling update, a drain or a test. Only one run can be active at a time. Recent runs are kept. */
 export type UpdateRun = {
   readonly id: string
+  readonly kind: (typeof RUN_KINDS)[number]
   readonly by: string
   readonly startedAt: Instant
   /**
@@ -71,8 +75,6 @@ export type UpdateRun = {
   readonly startedS: number
   readonly securityOnly: boolean
   readonly ignoresWindows: boolean
-  /** Whether this run is a recovery test, load test or drain of a single host. Such a run installs nothing. */
-  readonly isProof?: true
   /**
    * The stage of a run that empties a host for maintenance. The run waits at the step `starting-guests` until the stage
    * is `returning`.
@@ -196,12 +198,12 @@ export type HostUpdate = {
     readonly bootId: string
     readonly kernel: string
     readonly cycles: number
-    /**
-     * In a two-node cluster, the name of the other node. It is set only if that node loses quorum while this host is
-     * down.
-     */
-    readonly survivor?: string
   }
+  /**
+   * In a two-node cluster, the name of the other node. It is set for a reboot or a drain, and only if that node loses
+   * quorum while this host is down.
+   */
+  readonly survivor?: string
   /**
    * The uptime of each other node in seconds, recorded once as a baseline. If a node later reports a lower uptime, it
    * has rebooted. The field is cleared if the update stops or mains power fails.
@@ -278,8 +280,8 @@ export type UpdateAction = {
 /** The last action that an update sent. Actions run one at a time, so a single record is enough. */
 export type SentAction = ActionAttempt & {
   readonly id: string
-  /** Identifies the action. Rows from released versions have only `what`. */
-  readonly key?: string
+  /** Identifies the action. */
+  readonly key: string
   /** A description of the action for use in messages, phrased as an imperative. */
   readonly what: string
   /**

@@ -302,10 +302,7 @@ export type ClusterProgress = {
   readonly haFollowedAt?: Instant
   readonly haAttempt: ActionAttempt
   readonly ceph: 'clear' | 'setting' | 'set' | 'clearing'
-  /**
-   * The Ceph flags that the power failure plan has set or tried to set. The field is missing in records from older
-   * watchdog versions, which always set `LEGACY_CEPH_FLAGS`.
-   */
+  /** The Ceph flags that the power failure plan has set or tried to set. Undefined while `ceph` is `clear`. */
   readonly cephFlags?: readonly CephFlag[]
   readonly cephAttempt: ActionAttempt
   readonly replicated: readonly string[]

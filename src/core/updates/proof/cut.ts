@@ -32,13 +32,16 @@ export function preparePowerCut(editor: UpdateRunEditor, context: InspectedHostC
   const { kind, outcome, mappingHash, times, load } = editor.proof
   if (outcome !== undefined) return editor.goToStep('starting-guests')
   if (editor.host.step === 'upgrading') {
-    const drainMs = editor.run.isProof && (times.drainMs ?? measureElapsedMs(editor.draft, editor.host.startedAt))
+    const drainMs =
+      editor.run.kind === 'update'
+        ? undefined
+        : (times.drainMs ?? measureElapsedMs(editor.draft, editor.host.startedAt))
     editor.setTestProgress({ times: { drainMs } })
     return editor.goToStep('rebooting')
   }
   const host = findHostPolicy(state, context.host)
   if (kind === 'timer-test' && host !== undefined) return prepareTimerTest(editor, host, context)
-  if (host?.mappingHash !== mappingHash)
+  if (host === undefined || host.mappingHash !== mappingHash)
     return editor.stop('mapping-changed', `The outlet mapping for ${context.host} has changed in the configuration.`)
   if (kind === 'recovery-test') {
     if (editor.isBlockedBy(powerCutBlockers(state, host, context, editor.host.guests, now))) return
@@ -128,6 +131,7 @@ function requestPowerCut(editor: UpdateRunEditor, { name }: HostPolicy, context:
   editor.set({ lastAction: undefined })
   editor.goToStep('booting', {
     reboot: { bootId, kernel: boot.runningKernel, cycles: 0 },
+    survivor: undefined,
     keptStopped: guestsToKeepStopped(editor, context),
   })
   editor.reportProgress(

@@ -9,7 +9,6 @@ import {
 } from '../../queries/proofs.ts'
 import type { UpdatesPolicy } from '../../state/features/updates.ts'
 import type { HostPolicy } from '../../state/policy.ts'
-import { formatSkippedTestNote, wasTestSkipped } from '../../state/released-text.ts'
 import type { State } from '../../state/types.ts'
 import { addMs, elapsedMs, type Instant } from '../../time.ts'
 import { guestsOnNode } from '../cluster-state.ts'
@@ -73,7 +72,7 @@ export function startRecoveryTestIfDue(editor: UpdateRunEditor, context: HostCon
   const host = findHostPolicy(state, update.host)
   const isConfirmed = update.reboot !== undefined && update.result === 'updated' && update.trouble === undefined
   if (host === undefined || !isConfirmed || update.proof !== undefined || run.abortedBy !== undefined) return false
-  if (!isRecoveryTestDue(state, editor.policy, host, now) || wasTestSkipped(update)) return false
+  if (!isRecoveryTestDue(state, editor.policy, host, now) || update.testSkipped) return false
   const { inspection } = context
   const skipReason = run.hosts.some(({ proof }) => proof?.outcome?.ok === false)
     ? 'An earlier test in this update did not pass.'
@@ -82,7 +81,7 @@ export function startRecoveryTestIfDue(editor: UpdateRunEditor, context: HostCon
       : inspection.sentence
   if (skipReason !== undefined) {
     editor.setHost({ testSkipped: true })
-    editor.note(formatSkippedTestNote(host.name, skipReason))
+    editor.note(`The recovery of ${host.name} was not tested. ${skipReason}`)
     return false
   }
   const durationMs = estimatePowerCutMs(state, host.name) + estimateGuestMovesMs(context.clusterState, update.guests)

@@ -98,7 +98,7 @@ export function planOutletTest(input: OutletTestInput): { readonly plan: OutletT
   if (objections.length > 0) return { plan }
   return {
     plan,
-    run: { ...run, isProof: true, surveyed: true, hosts: [createInitialHostUpdate(input, context, proof)] },
+    run: { ...run, kind, surveyed: true, hosts: [createInitialHostUpdate(input, context, proof)] },
   }
 }
 
@@ -132,27 +132,21 @@ function planTimerTest(input: OutletTestInput, host: HostPolicy, context: Inspec
   ]
   const plan = { kind: 'timer-test', host: name, objections, warnings, guests, steps, takesMs } as const
   if (objections.length > 0) return { plan }
-  // No mapping has this hash, so an older version that takes over ends the test instead of cutting the power.
-  const proof = { kind: plan.kind, outlets: [], mappingHash: 'timer', expectedEndAt: addMs(now, takesMs), times: {} }
+  const proof = { kind: plan.kind, outlets: [], expectedEndAt: addMs(now, takesMs), times: {} }
   const update = { ...createInitialHostUpdate(input, context, proof), ...(isLone && { step: 'rebooting' as const }) }
-  return { plan, run: { ...run, isProof: true, surveyed: true, hosts: [update] } satisfies UpdateRun }
+  return { plan, run: { ...run, kind: plan.kind, surveyed: true, hosts: [update] } satisfies UpdateRun }
 }
 
 /**
  * Returns the initial progress record of the host under test. A load test that does not drain the host starts at the
  * `observing` step.
- *
- * If an older watchdog version takes over the run, it will mistake the test for an update. The `work` field therefore
- * says that no packages are pending, so that the older version installs nothing.
  */
 function createInitialHostUpdate(
   { run, options, now }: OutletTestInput,
   context: InspectedHostContext,
   proof: OutletTestProgress,
 ) {
-  const rebootReasons = proof.kind === 'load-test' ? [] : ['a power cut']
-  const work = { at: now, packages: 0, rebootReasons, restartsCluster: false }
-  const update: HostUpdate = { ...(run.hosts[0] as HostUpdate), step: 'observing', proof, work }
+  const update: HostUpdate = { ...(run.hosts[0] as HostUpdate), step: 'observing', proof }
   if (!needsDrain(options)) return update
   const storages = context.node.storages.map(({ storage }) => storage)
   return { ...update, step: 'entering-maintenance', startedAt: now, storages } as const

@@ -1,7 +1,6 @@
 import { formatList } from '../../format.ts'
 import type { GuestForUpdate } from '../../state/features/update-observation.ts'
 import type { GuestMove, Placement } from '../../state/features/updates.ts'
-import { formatLeftToHaNote, isLeftToHa } from '../../state/released-text.ts'
 import { findGuestById, runningGuestsOnNode } from '../cluster-state.ts'
 import type { HostContext } from '../host-context.ts'
 import { placeGuests, rankForMigration } from '../placement.ts'
@@ -34,7 +33,7 @@ export function enterMaintenance(editor: UpdateRunEditor, context: HostContext):
     if (failure === undefined) return
     if (manualMove.handling === 'shut-down') return editor.stop('guest-not-moved', failure)
     editor.setHost({ leftToHa: [...(editor.host.leftToHa ?? []), manualMove.guest] })
-    return editor.note(formatLeftToHaNote(manualMove.name))
+    return editor.note(`HA did not move ${manualMove.name} on request, so it chose the node itself.`)
   }
   editor.send({ do: 'maintenance', target: context.node.node, enable: true }, { maintenance: true })
 }
@@ -44,7 +43,7 @@ export function enterMaintenance(editor: UpdateRunEditor, context: HostContext):
  * because HA then refuses or undoes any requested migration.
  */
 function mustHaChooseTarget({ host }: UpdateRunEditor, move: GuestMove): boolean {
-  return move.handling === 'migrate' && (move.returns > 0 || isLeftToHa(host, move))
+  return move.handling === 'migrate' && (move.returns > 0 || host.leftToHa?.includes(move.guest) === true)
 }
 
 /** Moves the guests off the host one at a time, choosing each target from the current state of the cluster. */
@@ -99,7 +98,8 @@ export function findPlacedGuest({ clusterState }: HostContext, { guest }: Placem
  */
 function planGuestMoves(editor: UpdateRunEditor, context: HostContext): readonly GuestMove[] | undefined {
   if (!haveMigratedGuestsArrived(editor, context)) return undefined
-  const { placements, objections } = placeGuests(editor.policy, context, editor.host.work?.rebootReasons.length !== 0)
+  const willGoDown = editor.run.kind !== 'load-test' && editor.host.work?.rebootReasons.length !== 0
+  const { placements, objections } = placeGuests(editor.policy, context, willGoDown)
   if (editor.isBlockedBy(objections)) return undefined
   const movesByGuest = new Map(editor.host.guests.map((move) => [move.guest, move]))
   const moves = placements.map((placement) => updateGuestMove(placement, movesByGuest.get(placement.guest)))

@@ -54,14 +54,15 @@ export function finishHost(editor: UpdateRunEditor): void {
   const { host, result, trouble } = editor.host
   // Stop the run so that the problem cannot affect the remaining hosts. A standalone outlet test has no remaining
   // hosts, so it reports the problem without stopping.
-  if (trouble !== undefined && !editor.run.isProof) {
+  if (trouble !== undefined && editor.run.kind === 'update') {
     editor.setHost({ trouble: undefined })
     return editor.stop(trouble.code, trouble.sentence)
   }
   if (editor.host.proof !== undefined) finishOutletTest(editor)
   editor.goToStep('finished', { finishedAt: draft.now })
   editor.set({ lastAction: undefined })
-  if (!editor.run.isProof) draft.report('update-progress', `${host} is ${HOST_RESULT_LABELS[result]}.`, { host })
+  if (editor.run.kind === 'update')
+    draft.report('update-progress', `${host} is ${HOST_RESULT_LABELS[result]}.`, { host })
   if (editor.run.abortedBy !== undefined || currentHost(editor.run) === undefined) endRun(draft, editor.run)
 }
 
@@ -79,7 +80,7 @@ function finishOutletTest(editor: UpdateRunEditor): void {
     draft.updateHostRecord(host, {
       proofs: proofs.with(-1, { ...lastProof, returnMs: measureElapsedMs(draft, outcome.at) }),
     })
-  if (outcome !== undefined && !editor.run.isProof) editor.note(outcome.sentence)
+  if (outcome !== undefined && editor.run.kind === 'update') editor.note(outcome.sentence)
 }
 
 /** Ends the run and returns its report. */
@@ -93,9 +94,9 @@ export function endRun(draft: Draft, run: UpdateRun): string {
     const hosts = run.hosts.filter((host) => host.result === result).map(({ host }) => host)
     return hosts.length === 0 ? [] : [`${formatList(hosts)} ${label}`]
   })
-  const testedHost = run.isProof && run.hosts[0]
+  const testedHost = run.kind === 'update' ? undefined : run.hosts[0]
   const outcome = testedHost?.proof?.outcome
-  const cause = run.abortedBy === undefined ? 'was abandoned by an instance that runs an older version' : endText
+  const cause = run.abortedBy === undefined ? 'ended without a result' : endText
   const testSummary =
     run.drain !== undefined && run.abortedBy === undefined
       ? `${testedHost?.host} is back in service after its maintenance${hasUnfinishedWork ? ', but not all of its guests are' : ''}.`

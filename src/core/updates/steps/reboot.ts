@@ -46,12 +46,8 @@ export function reboot(editor: UpdateRunEditor, context: InspectedHostContext): 
     return
   if (!releaseWatchdogs(editor, context) || !setNoout(editor, context)) return
   const hostPatch = {
-    reboot: {
-      bootId,
-      kernel: boot.nextKernel,
-      cycles: 0,
-      survivor: findTwoNodePeer(clusterState, context.node.node),
-    },
+    reboot: { bootId, kernel: boot.nextKernel, cycles: 0 },
+    survivor: findTwoNodePeer(clusterState, context.node.node),
   }
   if (usesKernelTrialBoot(editor.policy, boot) && editor.host.trial !== 'set') {
     const action = { do: 'try-kernel', kernel: boot.nextKernel, fallback: boot.runningKernel } as const
@@ -134,19 +130,18 @@ export function hasRejoined(editor: UpdateRunEditor, observation: UpdateObservat
 }
 
 export function findRejoinBlocker(editor: UpdateRunEditor, observation: UpdateObservation): Hold | undefined {
-  const { host, storages, reboot } = editor.host
+  const { host, storages, survivor } = editor.host
   const result = buildInspectedHostContext(editor.draft.state, observation, editor.host)
   const notMember = { code: 'not-member', sentence: `${host} has booted, but has not rejoined the cluster.` }
   // With two nodes, neither has quorum until this one has rejoined.
-  if (!result.ok && result.code === 'cluster-unknown' && reboot?.survivor !== undefined)
+  if (!result.ok && result.code === 'cluster-unknown' && survivor !== undefined)
     return { ...result, sentence: notMember.sentence }
   if (!result.ok) return result
   const { context } = result
   const { clusterState, node } = context
   // If corosync is not running, the node reports itself as a single-node cluster with quorum. To detect this, check
   // that the node list includes the peer node.
-  const isPeerMissing =
-    reboot?.survivor !== undefined && !clusterState.nodes.some((member) => member.node === reboot.survivor)
+  const isPeerMissing = survivor !== undefined && !clusterState.nodes.some((member) => member.node === survivor)
   if (!node.online || areOtherNodesOffline(clusterState, host) || isPeerMissing) return notMember
   const [serviceBlocker] = serviceBlockers(context)
   if (serviceBlocker !== undefined) return serviceBlocker

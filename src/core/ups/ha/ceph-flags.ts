@@ -15,12 +15,6 @@ const MAX_CEPH_FLAG_ATTEMPTS = 3
  */
 const NOOUT_FLAG: CephFlag = 'noout'
 
-/**
- * The Ceph flags that earlier versions set, in the order in which they are cleared. `pause` is first because it stops
- * all I/O.
- */
-export const LEGACY_CEPH_FLAGS = ['pause', 'nodown', 'nobackfill', 'norebalance', 'norecover', 'noout'] as const
-
 /** Sets Ceph's `noout` flag before the first Ceph node shuts down. A failure never prevents the shutdown. */
 export function setNooutFlag(editor: OutageEditor, name: string): 'wait' | 'go' {
   const cluster = editor.cluster(name)
@@ -30,7 +24,7 @@ export function setNooutFlag(editor: OutageEditor, name: string): 'wait' | 'go' 
   if (ceph === 'clear' && clusterStatus.cephFlags?.includes(NOOUT_FLAG) === true) return 'go'
   if (ceph === 'setting' && cephAttempt.attempts >= MAX_CEPH_FLAG_ATTEMPTS && cephAttempt.actionId === undefined)
     return 'go'
-  if (listLegacyCephFlags(cluster).length > 0 || !mayRetry(editor.draft, cephAttempt)) return 'wait'
+  if (listHarmfulCephFlags(cluster).length > 0 || !mayRetry(editor.draft, cephAttempt)) return 'wait'
   const action = { do: 'ceph-flags', cluster: name, set: true, flags: [NOOUT_FLAG] } as const
   const attempt = sendPowerPlanAction(
     editor.draft,
@@ -42,26 +36,20 @@ export function setNooutFlag(editor: OutageEditor, name: string): 'wait' | 'go' 
   return 'wait'
 }
 
-/**
- * Returns the Ceph flags that the power failure plan has to clear. Earlier watchdog versions did not record which flags
- * they set. If such a version set the flags, all `LEGACY_CEPH_FLAGS` are returned.
- */
-export function cephFlagsToClear({ ceph, cephFlags }: ClusterProgress): readonly CephFlag[] {
-  return cephFlags ?? (ceph === 'clear' ? [] : LEGACY_CEPH_FLAGS)
+/** Returns the Ceph flags that the power failure plan has to clear. */
+export function cephFlagsToClear({ cephFlags = [] }: ClusterProgress): readonly CephFlag[] {
+  return cephFlags
 }
 
-function listLegacyCephFlags(cluster: ClusterProgress): readonly CephFlag[] {
+function listHarmfulCephFlags(cluster: ClusterProgress): readonly CephFlag[] {
   return cephFlagsToClear(cluster).filter((flag) => flag !== NOOUT_FLAG)
 }
 
-/**
- * Clears the Ceph flags that an earlier watchdog version set, except for `noout`. This lets running guests access their
- * storage again. It is needed only if the watchdog was upgraded during a power failure.
- */
-export function clearLegacyCephFlags(editor: OutageEditor): void {
+/** Clears the plan's flags other than `noout` at once, so that running guests can access their storage again. */
+export function clearHarmfulCephFlags(editor: OutageEditor): void {
   for (const cluster of Object.values(editor.outage.clusters)) {
     const { cluster: name, ceph, cephAttempt } = cluster
-    const flags = listLegacyCephFlags(cluster)
+    const flags = listHarmfulCephFlags(cluster)
     if (flags.length === 0 || ceph === 'clearing' || !mayRetry(editor.draft, cephAttempt)) continue
     const action = { do: 'ceph-flags', cluster: name, set: false, flags } as const
     editor.setCluster(name, {
@@ -75,7 +63,7 @@ export function recordCephFlagsChanged(editor: OutageEditor, name: string): void
   const cluster = editor.cluster(name)
   const attemptReset = { cephAttempt: INITIAL_ATTEMPT }
   if (cluster.ceph === 'clearing') editor.setCluster(name, { ...attemptReset, ceph: 'clear', cephFlags: undefined })
-  else if (listLegacyCephFlags(cluster).length > 0)
+  else if (listHarmfulCephFlags(cluster).length > 0)
     editor.setCluster(name, { ...attemptReset, cephFlags: [NOOUT_FLAG] })
   else editor.setCluster(name, { ...attemptReset, ceph: 'set' })
 }
@@ -88,7 +76,7 @@ export function clearCephFlags(editor: OutageEditor, name: string, waitForHealth
   const cluster = editor.cluster(name)
   const { ceph, cephAttempt } = cluster
   if (ceph === 'clear') return true
-  if (ceph !== 'clearing' && listLegacyCephFlags(cluster).length === 0) {
+  if (ceph !== 'clearing' && listHarmfulCephFlags(cluster).length === 0) {
     const decision = decideWhetherToRevert(listSettingOwners(editor.state, name, 'noout', 'ups'))
     if (decision.action === 'leave' && !isInFlight(editor.draft, cephAttempt)) {
       editor.setCluster(name, { ceph: 'clear', cephFlags: undefined, cephAttempt: INITIAL_ATTEMPT })

@@ -14,7 +14,6 @@ import {
 import { followMutePorts } from '../../../core/guests/applications/mute-ports.ts'
 import { findNameInTitle } from '../../../core/guests/applications/names.ts'
 import {
-  adoptUsualPaths,
   chooseProtocol,
   detectProtocol,
   findProtocolToTry,
@@ -200,9 +199,6 @@ export class ApplicationChecker {
     surroundings: Surroundings,
   ): Promise<void> {
     const plans = guests.map((guest) => {
-      const { record } = this.#tracker.get(guest)
-      const adopted = adoptUsualPaths(record)
-      if (adopted !== record) this.#tracker.update(guest, adopted)
       const watched = this.#tracker.get(guest)
       const probes = listProbeTargets(watched, scanned.has(guest)).map((application) => ({
         guest,

@@ -24,7 +24,7 @@ function openCluster(fields = {}) {
   }
 }
 
-test('no guest skips its learning after an upgrade', () => {
+test('no guest skips its learning in a cluster that has been searched before', () => {
   expect(openCluster({ hasWatched: true })()).toEqual([])
 })
 

@@ -86,7 +86,7 @@ export class FirstScan {
     const { state, watch, clock } = this.#deps
     const stored = getMeta(state()).firstScans?.[watch.cluster]
     if (stored !== undefined) return isFirstScanOpen(stored, clock.now()) ? stored : undefined
-    // Earlier releases have searched without storing that.
+    // A cluster that has been searched before, such as one that was removed and added again, gets no second scan.
     return this.#discovers() && this.#guests.hasWatchedBefore() ? undefined : DUE_FIRST_SCAN
   }
 

@@ -188,16 +188,8 @@ test('a confirmed application whose TLS was turned off is probed with plain HTTP
   expect(await check(1)).toMatchObject({ state: 'up', protocol: 'http' })
 })
 
-test('a Plex that was stored without a path gets one, and is probed in full again under its old ID and choices', async () => {
-  const { target, requests } = await serve(respondWith(200))
-  const plex = { id: '32400', port: target.port, name: 'Films', origin: 'confirmed', avoidsLogin: true } as const
-  const { check } = watchOnLoopback(plex, { logins: { 32400: 'asked' } })
-  expect(await check(1)).toMatchObject({ ...plex, protocol: 'http', url: `http://${LOOPBACK}:${target.port}/` })
-  expect(requests).toEqual([expect.stringMatching(/^GET \/identity /)])
-})
-
-test('a Plex that asks for a password at its new path too is asked only once', async () => {
+test('a Plex that asks for a password at its own path too is asked only once', async () => {
   const { target, requests } = await serve(respondWith(401))
-  await watchOnLoopback({ id: '32400', port: target.port }, { logins: { 32400: 'asked' } }).check(3)
+  await watchOnLoopback({ id: '32400', port: target.port, path: '/identity' }).check(3)
   expect(requests).toHaveLength(1)
 })
