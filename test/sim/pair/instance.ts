@@ -11,7 +11,6 @@ import type { SharedStore, SharedStoreResult } from '../../../src/ports/pair.ts'
 import type { DeviceOutcome, OutletReading, PowerDevice } from '../../../src/ports/power-device.ts'
 import type { HostProber } from '../../../src/ports/probe.ts'
 import type { OrderResponse } from '../../../src/ports/updates.ts'
-import { removeOldSecrets } from '../../../src/store/migration/secrets.ts'
 import { rowValidationError } from '../../../src/store/rows.ts'
 import { applyChanges } from '../../support/core/apply-changes.ts'
 import { FakeBreadcrumbs } from '../../support/engine/fakes.ts'
@@ -84,7 +83,8 @@ export class Instance {
       state: () => engine.state,
       dispatch: (input) => engine.dispatch(input),
       validateRow: rowValidationError,
-      removeOldSecrets,
+      // No simulated row has a secret, and `compare` plays this file with programs that lack the real function.
+      removeOldSecrets: (_collection, json) => json,
       replicatedSilences: { ownsPath: () => false, read: () => undefined, replace: () => {} },
       position: { load: () => this.position, save: (position) => (this.position = position) },
       describeInstance: () => this.about,
