@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { RUN_KINDS } from '../core/state/features/updates.ts'
 import { DAY_MS } from '../core/time.ts'
 import { callerNameSchema, durationMsSchema, futureTimeSchema, pastTimeSchema, singleLineString } from './values.ts'
 
@@ -85,10 +86,7 @@ export const powerRequestSchema = z.object({
   purpose: z.string(),
   by: z.string(),
   reason: z.string(),
-  runKind: z
-    .string()
-    .optional()
-    .describe('for the purpose `update`: `update`, `drain`, `recovery-test` or `load-test`'),
+  runKind: z.enum(RUN_KINDS).optional().describe('for the purpose `update`: the kind of its run'),
   goal: z.enum(['on', 'off', 'cycle', 'hands-off']),
   blocks: z.array(z.string()),
   made: pastTimeSchema,

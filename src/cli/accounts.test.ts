@@ -8,7 +8,7 @@ import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { addToken } from '../app/access/manage-accounts.ts'
 
 const RELEASED = gunzipSync(
-  readFileSync(new URL('../../test/fixtures/state/accounts-1/accounts.sqlite.gz', import.meta.url)),
+  readFileSync(new URL('../../test/fixtures/state/schema-3-3772619/accounts.sqlite.gz', import.meta.url)),
 )
 const RELEASED_TOKEN = 'pmwd_jYTi9ZY3_IZK8JmebYiJxoRuwWLoDMQNIiYsPszArow'
 const DAY_MS = 86_400_000

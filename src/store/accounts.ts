@@ -35,8 +35,7 @@ const MIGRATIONS: readonly Migration[] = [
 
 /**
  * The migrations that are applied when the database is opened. Schema version 2 is deferred until the first token with
- * an expiry is added. This lets users log in after an upgrade even if the disk is too full for a migration. It also
- * keeps the file readable by older versions of the watchdog.
+ * an expiry is added. This lets users log in after an upgrade even if the disk is too full for a migration.
  */
 const INITIAL_MIGRATIONS = MIGRATIONS.slice(0, 1)
 

@@ -299,7 +299,8 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
   },
   requests: {
     ...keep('revision', 'purpose', 'goal', 'blocks', 'madeAt', 'overridesProtected', 'verifiesMapping', 'holdMs'),
-    ...codes('id', 'runKind'),
+    ...codes('id'),
+    ...keep('runKind'),
     ...keys('target'),
     ...text('reason'),
     by: AUTHOR,

@@ -96,13 +96,13 @@ export class PendingPowerOns {
   adoptInheritedOperations(): void {
     const { state, breadcrumbs, clock } = this.#deps
     for (const { operation, outlet } of listPossiblyOffOutlets(state())) {
-      const { id: intent, target, reason, holdMs } = operation
+      const { id, target, reason, holdMs } = operation
       const { wallMs: offAtWallMs, bootId, monoMs: offAtMonoMs } = outlet.offCommittedAt ?? clock.now()
-      this.#powerOffSent.set(intent, true)
+      this.#powerOffSent.set(id, true)
       const deviceId = state().pins[outlet.ref.device]?.deviceId
       breadcrumbs.put({
         ...outlet.ref,
-        operation: intent,
+        operation: id,
         target,
         reason,
         holdMs,

@@ -1,6 +1,7 @@
 import { formatList } from '../../format.ts'
 import type { Instant } from '../../time.ts'
 import { memoizeByIdentity } from '../memoize.ts'
+import type { RUN_KINDS } from './updates.ts'
 
 /** The sources of power requests, from the highest priority to the lowest. */
 export const REQUEST_PURPOSES = ['operator', 'ups', 'maintenance', 'update', 'recovery'] as const
@@ -32,7 +33,7 @@ export type PowerRequest = {
   readonly by: string
   readonly reason: string
   /** The kind of run that holds an `update` lease, such as `drain`. */
-  readonly runKind?: string
+  readonly runKind?: (typeof RUN_KINDS)[number]
   readonly goal: PowerGoal
   /** The purposes that this request blocks. Other requests with these purposes cannot act on the target. */
   readonly blocks: readonly RequestPurpose[]
