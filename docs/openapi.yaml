@@ -5150,7 +5150,10 @@ components:
         purpose: { type: string }
         by: { type: string }
         reason: { type: string }
-        runKind: { description: "for the purpose `update`: `update`, `drain`, `recovery-test` or `load-test`", type: string }
+        runKind:
+          description: "for the purpose `update`: the kind of its run"
+          type: string
+          enum: [ update, drain, recovery-test, load-test, timer-test ]
         goal:
           type: string
           enum: [ on, off, cycle, hands-off ]
