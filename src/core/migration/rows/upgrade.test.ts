@@ -134,3 +134,11 @@ test.each([
   const row = { services: [{ providers: [{ guest }, { host: 'nas' }] }] }
   expect(upgrade('dependencies', row).services[0].providers).toEqual([{ guest: { ...guest, hasRun } }, { host: 'nas' }])
 })
+
+test.each([
+  [{ chargePercent: 80 }, ['charge']],
+  [{ chargePercent: 0 }, undefined],
+  [{ chargePercent: 80, tells: ['charge', 'volts'] }, ['charge', 'volts']],
+])('a UPS with %j has the working sensors %j', (row, tells) => {
+  expect(upgrade('upsUnits', row).tells).toEqual(tells)
+})

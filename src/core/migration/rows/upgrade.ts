@@ -7,6 +7,7 @@ import { upgradeHostRow } from './hosts.ts'
 import { upgradeMetaRow } from './meta.ts'
 import { upgradePowerOutageRow } from './power-outages.ts'
 import { upgradeUpdateRunRow } from './update-runs.ts'
+import { upgradeUpsUnitRow } from './ups-units.ts'
 
 /** Each function takes a row in any older shape, under today's names. It may throw if the row is malformed. */
 const UPGRADES: ReadonlyMap<string, (row: never) => object> = new Map(
@@ -19,6 +20,7 @@ const UPGRADES: ReadonlyMap<string, (row: never) => object> = new Map(
     meta: upgradeMetaRow,
     powerOutages: upgradePowerOutageRow,
     updateRuns: upgradeUpdateRunRow,
+    upsUnits: upgradeUpsUnitRow,
   }),
 )
 

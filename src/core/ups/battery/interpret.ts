@@ -65,7 +65,7 @@ function detectWorkingSensors(
   { chargePercent = 0, inputVolts = 0 }: UpsReading,
   stored: StoredUpsState | undefined,
 ): InterpretedReading['workingSensors'] {
-  const previousSensors = stored?.tells ?? ((stored?.chargePercent ?? 0) > 0 ? (['charge'] as const) : [])
+  const previousSensors = stored?.tells ?? []
   const hasValue = { charge: chargePercent > 0, volts: inputVolts >= MIN_MAINS_VOLTS }
   const sensors = (['charge', 'volts'] as const).filter((name) => hasValue[name] || previousSensors.includes(name))
   return sensors.length === previousSensors.length ? previousSensors : sensors
