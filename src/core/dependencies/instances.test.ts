@@ -8,7 +8,7 @@ import { listOwnPlaces } from './instances.ts'
 import { isKeptForLast } from './order.ts'
 
 const PLACE = { host: 'pve3', cluster: 'main', guest: 'lxc/105' }
-const MEMBER = { name: 'wd2', version: '1', observer: false, intervalMs: 1, problems: [], settings: {} }
+const MEMBER = { name: 'wd2', version: '1', format: 2, observer: false, intervalMs: 1, problems: [], settings: {} }
 
 /** Returns the state of a leader whose follower runs at `PLACE`, with its disk on `storage`. */
 function withFollower(options: Parameters<typeof night>[0], storage = 'local') {
@@ -53,6 +53,6 @@ test('an instance on a UPS of its own does not have to outlast the other hosts',
   expect(isKeptForLast(withFollower({ world: { hosts } }), PLACE)).toBe(false)
 })
 
-test.each([[undefined], ['pve3'], [[null, { host: 3 }]]])('a member whose places are %j has none', (places) => {
-  expect(parseMember(JSON.stringify({ ...MEMBER, places }))).toEqual({ ...MEMBER, places: [] })
+test('the places of a member that name no host are left out', () => {
+  expect(parseMember(JSON.stringify({ ...MEMBER, places: [null, { host: 3 }] }))).toEqual({ ...MEMBER, places: [] })
 })

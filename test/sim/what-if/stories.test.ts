@@ -14,6 +14,7 @@ import { listPowerRisks } from '../../../src/core/ups/return-risks.ts'
 import type { WhatIfInput, WhatIfResult } from '../../../src/core/what-if/types.ts'
 import { assessHost, createAssessmentKeys, groupUnprotectedHosts } from '../../../src/core/what-if/unprotected-hosts.ts'
 import { predictHostFailure, sortWorstFirst } from '../../../src/core/what-if/what-if.ts'
+import { withHostRisks } from '../../../src/http/views/risks.ts'
 import type { ClusterSpec, GuestSpec } from '../../../src/lab/world/index.ts'
 import type { CheckSource } from '../../../src/ports/check-source.ts'
 import { HOUR, MINUTE } from '../setup.ts'
@@ -82,7 +83,8 @@ describe('what-if', () => {
     ])
     expect(all.map(({ host, severity }) => `${host} ${severity}`)).toEqual(['pve2 critical', 'pve1 info', 'pve3 info'])
     expect(all[0]?.summary).toMatch(/^HA cannot restart db1 \(101\); the watchdog depends on it; 2 guests wait for it/)
-    expect(all.map((each) => whatIfSchema.parse(each))).toEqual(all)
+    const responses = withHostRisks(all, [])
+    expect(responses.map((each) => whatIfSchema.parse(each))).toEqual(responses)
   })
 
   test('HA sends a replicated guest to a node without a replica if that node has fewer guests', () => {
