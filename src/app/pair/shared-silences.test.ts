@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { SkewableClock } from '../../../test/support/engine/alert-harness.ts'
 import { MemoryAlertStore } from '../../../test/support/engine/alert-store.ts'
-import { buildIgnoreRule } from '../../core/alerts/routing/ignoring.ts'
+import { buildIgnoreRule, NEVER_MS } from '../../core/alerts/routing/ignoring.ts'
 import { decodeRow, encodeRow } from '../../core/pair/shared-clock.ts'
 import { createSilenceReplicator } from './shared-silences.ts'
 
@@ -55,4 +55,17 @@ test('an ignore rule reaches a follower as it is', () => {
   const copy = (row: unknown) => decodeRow(encodeRow(row, leader.anchor, leader.now), follower.anchor, follower.now)
   follower.side.replace(new Map([...(leader.side.read() ?? [])].map(([path, row]) => [path, copy(row)])))
   expect(follower.store.transact((rows) => rows.silences(follower.now.wallMs))).toMatchObject({ value: [rule] })
+})
+
+test('two risks that one person has accepted without a comment both reach a follower', () => {
+  const [leader, follower] = [instance(0), instance(0)]
+  const rules = ['one-channel', 'nobody-outside'].map((id) => {
+    const risk = { id, severity: 'warning', subjects: [], alerts: [] } as const
+    return { matchers: [], isIgnoreRule: true, risk, by: 'anna', comment: '', endsMs: NEVER_MS } as const
+  })
+  for (const rule of rules) leader.store.transact((rows) => rows.insertSilence({ ...rule, startsMs: 0 }))
+  const copy = (row: unknown) => decodeRow(encodeRow(row, leader.anchor, leader.now), follower.anchor, follower.now)
+  follower.side.replace(new Map([...(leader.side.read() ?? [])].map(([path, row]) => [path, copy(row)])))
+  const stored = follower.store.transact((rows) => rows.silences(follower.now.wallMs)).value
+  expect(stored.map(({ risk }) => risk.id).sort()).toEqual(['nobody-outside', 'one-channel'])
 })
