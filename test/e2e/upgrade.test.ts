@@ -26,8 +26,8 @@ async function openOldSite(context: TestContext): Promise<LabSite> {
 /** Starts the daemon on a full disk that has the site's state directory. */
 function startOnFullDisk(site: LabSite): DaemonProcess {
   const disk = join(site.directory, 'disk')
-  const prepare = 'cp -r "$0"/* "$1"; head -c 20m /dev/zero > "$1/ballast"; mount --bind "$1" "$0"; shift; exec "$@"'
-  const wrapper = ['sh', '-c', 'mkdir "$0"; exec "$@"', disk, ...onSmallDisk(disk)]
+  const prepare = 'cp -r "$0"/* "$1"; head -c 90m /dev/zero > "$1/ballast"; mount --bind "$1" "$0"; shift; exec "$@"'
+  const wrapper = ['sh', '-c', 'mkdir "$0"; exec "$@"', disk, ...onSmallDisk(disk, 80)]
   return site.start({ wrapper: [...wrapper, 'sh', '-c', prepare, site.stateDirectory, disk], ownMounts: true })
 }
 
@@ -83,11 +83,11 @@ test.concurrent('on a full disk the old state protects the site, and is copied a
   expect(readdirSync(daemon.stateDirectory)).toContain(COPY)
 })
 
-test.concurrent('the state is migrated with a warning if only its copy does not fit', async (context) => {
+test.concurrent('the state is migrated with a warning if its copy would leave too little room', async (context) => {
   context.skip(noSmallDisk !== undefined, noSmallDisk)
   const daemon = startOnFullDisk(await openOldSite(context))
   await expectPause(daemon)
-  free(daemon, 2 * MIB)
+  free(daemon, 60 * MIB)
   await daemon.logs(/"level":40[^\n]*migrated from schema 4 to 5 without a copy/)
   expect(await until(async () => (await daemon.get('/healthz')).status === 200)).toBe(true)
   expect(existsSync(join(daemon.stateDirectory, COPY))).toBe(false)

@@ -6,8 +6,8 @@ import { type StoreResult, toStoreFailure } from '../failure.ts'
 import { syncDirectory } from '../state-directory.ts'
 import { type Edit, runEdits } from './edit.ts'
 
-/** The copy must leave room for the write-ahead log, which grows to 4 MiB, or it would stop the watchdog's work. */
-const SPARE_BYTES = 5 * 1024 * 1024
+/** The write-ahead log, the recordings and the history still have to grow, and a full disk would stop power cycles. */
+const SPARE_BYTES = 64 * 1024 * 1024
 
 export const toCopyPath = (stateFile: string, schema: number) =>
   join(dirname(stateFile), `state.schema-${schema}.sqlite`)

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import type { DaemonProcess } from './daemon-process.ts'
 
 /** Returns a wrapper command that mounts a small disk on the folder, in a private mount namespace. */
-export function onSmallDisk(folder: string): string[] {
+export function onSmallDisk(folder: string, sizeMib = 6): string[] {
   const user = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user']
-  const script = 'folder=$1; shift; mount -t tmpfs -o size=6m none "$folder" && exec "$@"'
+  const script = `folder=$1; shift; mount -t tmpfs -o size=${sizeMib}m none "$folder" && exec "$@"`
   return ['unshare', ...user, '--mount', 'sh', '-c', script, 'sh', folder]
 }
 
