@@ -112,13 +112,19 @@ describe('the body of a hook', () => {
     expect(parseBody(Buffer.from(text, 'latin1'), form)).toMatchObject({ ok: true, value: { a: 'K\uFFFDche' } })
   })
 
-  it('undeclared UTF-16 without a mark is named as the cause, and its text stays readable', () => {
-    expect(parseBody(Buffer.from('{"title":"Disk full"}', 'utf16le'))).toEqual({
-      ok: false,
-      sentence: expect.stringContaining('UTF-16 without a byte order mark'),
-      text: '{"title":"Disk full"}',
-    })
-  })
+  it.each([{}, { type: 'application/json; charset=utf-8' }])(
+    'UTF-16 without a mark keeps its alert (%j)',
+    (headers) => {
+      const bytes = Buffer.from('{"title":"Disk full"}', 'utf16le')
+      for (const body of [bytes, Buffer.from(bytes).swap16()])
+        expect(parseBody(body, headers)).toEqual({
+          ok: true,
+          value: { title: 'Disk full' },
+          notes: [expect.stringContaining('UTF-16 needs a byte order mark')],
+          text: '{"title":"Disk full"}',
+        })
+    },
+  )
 
   it('a binary body does not make the parser throw', () => {
     expect(parseBody(Buffer.from([0xff, 0x00])).ok).toBe(false)

@@ -21,8 +21,8 @@ const ESCAPES_REPAIRED_NOTE =
 const SYNTAX_REPAIRED_NOTE =
   'the body was not valid JSON and was repaired: it contained non-standard quotes, a trailing comma or unquoted words'
 
-const NUL_BYTES_MESSAGE =
-  'The body has NUL bytes, so it may be UTF-16 without a byte order mark. Send UTF-8, or declare the charset in Content-Type.'
+const NUL_BYTES_NOTE =
+  'the body had NUL bytes, which were left out; UTF-16 needs a byte order mark or a charset in Content-Type'
 
 /**
  * Parses a body as JSON, regardless of its content type, and falls back to form fields. Invalid JSON is repaired if
@@ -34,8 +34,15 @@ export function parseBody(rawBytes: Buffer, { type = '', encoding = '' }: BodyEn
   const bytes = /gzip|deflate/i.test(encoding) ? decompress(rawBytes) : rawBytes
   const charset = selectCharset(type, bytes)
   const text = legacyHookDecode(bytes, charset)
-  // NUL bytes between the letters would make the forwarded text unreadable, and hide its secrets from redaction.
-  const parseFailure = (sentence: string) => ({ ok: false, sentence, text: text.replaceAll('\0', '') }) as const
+  const parsed = parseText(text, type, charset)
+  if (parsed.ok || !text.includes('\0')) return parsed
+  // NUL bytes between the letters would lose the alert, and hide the secrets in its text from redaction.
+  const repaired = parseText(text.replaceAll('\0', ''), type, charset)
+  return repaired.ok ? { ...repaired, notes: [NUL_BYTES_NOTE, ...repaired.notes] } : repaired
+}
+
+function parseText(text: string, type: string, charset: string): ParsedBody {
+  const parseFailure = (sentence: string) => ({ ok: false, sentence, text }) as const
   if (text.trim() === '') {
     return parseFailure('The body is empty. A redirect can drop the body of a POST, so send it to the final URL.')
   }
@@ -50,7 +57,6 @@ export function parseBody(rawBytes: Buffer, { type = '', encoding = '' }: BodyEn
     if (lenientValue !== undefined) return { ok: true, value: lenientValue, notes: [SYNTAX_REPAIRED_NOTE], text }
     const fields = parseMultipart(text, type) ?? parseUrlEncoded(text, charset)
     if (fields !== undefined) return { ok: true, value: fields, notes: [], text }
-    if (text.includes('\0')) return parseFailure(NUL_BYTES_MESSAGE)
     const position = /at position (\d+)/.exec((error as Error).message)?.[1]
     return parseFailure(
       `The body is not JSON${position === undefined ? '' : ` (at character ${Number(position) + 1})`}.`,
