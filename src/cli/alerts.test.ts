@@ -141,6 +141,12 @@ describe('alerts', () => {
     expect(await silence(matcher)).toMatchObject({ code: 0, err })
   })
 
+  it.each(['ignore', 'unignore'])('alerts %s names the current code of a risk whose code was removed', async (verb) => {
+    const err = expect.stringContaining('is now called ha-stays-armed')
+    expect(await ask(verb, 'ups-phase-fences')).toMatchObject({ code: 1, err })
+    expect(alerting.asked).toEqual([])
+  })
+
   it('alerts unignore ends every acceptance of a risk by its name', async () => {
     const accept = (id: number, risk: string) => {
       const rule = {

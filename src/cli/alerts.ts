@@ -106,11 +106,25 @@ export async function createSilence(
   )
 }
 
+const CODES_BY_REMOVED_RISK_CODE: ReadonlyMap<unknown, string> = new Map([
+  ['ups-phase-fences', 'ha-stays-armed'],
+  ['acting-untold', 'no-channel'],
+  ['nothing-to-cycle', 'no-power-device'],
+  ['no-way-back', 'no-way-up'],
+])
+
+function refuseRemovedRiskCode(cli: Cli, name: number | string): ExitStatus | undefined {
+  const code = CODES_BY_REMOVED_RISK_CODE.get(name)
+  return code === undefined ? undefined : fail(cli, { exit: 'no', sentence: `The risk ${name} is now called ${code}.` })
+}
+
 export async function ignoreAlert(
   cli: Cli,
   id: number | string,
   { comment }: { readonly comment?: string },
 ): Promise<ExitStatus> {
+  const refused = refuseRemovedRiskCode(cli, id)
+  if (refused !== undefined) return refused
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('ignore', { id, body: { by: requesterName(cli.env), comment } })
@@ -131,6 +145,8 @@ export async function removeSilence(cli: Cli, id: number): Promise<ExitStatus> {
 
 /** A risk that has grown and was accepted again has several rules. All of them are ended. */
 export async function removeAcceptance(cli: Cli, name: string): Promise<ExitStatus> {
+  const refused = refuseRemovedRiskCode(cli, name)
+  if (refused !== undefined) return refused
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('silences')
