@@ -2,7 +2,7 @@ import { appendFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { ENTER, type Exchange, SetupSite } from './site.ts'
 
-const ONLY_PROXMOX = { skip: 'notifications,power,ups,updates,pbs,page' }
+const ONLY_PROXMOX = { skip: 'notifications,power,ups,ssh,pbs,page' }
 const WRITE: Exchange = ['Save these changes', ENTER]
 
 test.for([

@@ -253,7 +253,7 @@ test.each([
 test('with buttons that repair, setup grants VM.PowerMgmt, and `proxmox check` demands it', async () => {
   const { site, press, host } = await openSite()
   rmSync(site.file)
-  const declined = { restartGuests: false, resetHungVms: false, skip: 'notifications,power,ups,updates,pbs,page' }
+  const declined = { restartGuests: false, resetHungVms: false, skip: 'notifications,power,ups,ssh,pbs,page' }
   await site.setup(undefined, { ...site.asRoot(), ...declined })
   const check = async () => (await site.check()).features.find(({ feature }) => feature === 'repair-buttons')
   expect(await check()).toMatchObject({ wanted: false, missing: [{ privilege: 'VM.PowerMgmt' }] })

@@ -151,7 +151,7 @@ test('on a single node, each offer can be declined, and --listen keeps the page 
     ['Save these changes', ENTER],
   ]
   const page = { listen: 'local', pagePasswordFile: site.secret('long enough') }
-  await site.setup(undefined, { ...options, ...page, skip: 'notifications,power,ups,updates' }, script)
+  await site.setup(undefined, { ...options, ...page, skip: 'notifications,power,ups,ssh' }, script)
   expect(site.written()).toMatchObject({
     guests: { restart: false },
     recovery: { startFailedServices: false },
@@ -163,7 +163,7 @@ test('on a single node, each offer can be declined, and --listen keeps the page 
 test('on a single node, a later run of setup page does not open a local page to the network', async () => {
   const { site, options } = await openLoneNode()
   const page = { listen: 'local', pagePasswordFile: site.secret('long enough') }
-  await site.setup(undefined, { ...options, ...page, skip: 'notifications,power,ups,updates', yes: true })
+  await site.setup(undefined, { ...options, ...page, skip: 'notifications,power,ups,ssh', yes: true })
   const { exit, output } = await site.setup('page', {}, [
     ['Login name', ENTER],
     ['Who should be able to reach', ENTER],

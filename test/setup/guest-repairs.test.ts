@@ -5,7 +5,7 @@ import { NULL_CLI } from '../../src/cli/reference.ts'
 import { type GuestSpec, homeLab } from '../../src/lab/world/index.ts'
 import { ENTER, type Exchange, SetupSite } from './site.ts'
 
-const ONLY_PROXMOX = { skip: 'notifications,power,ups,updates,pbs,page' }
+const ONLY_PROXMOX = { skip: 'notifications,power,ups,ssh,pbs,page' }
 const WRITE: Exchange = ['Save these changes', ENTER]
 
 function openLoneNode(ha?: GuestSpec['ha']) {

@@ -7,7 +7,7 @@ powerDevices: [{ name: strip, driver: kasa, address: 127.0.0.9 }]
 hosts: [{ name: pve1, address: localhost, power: [{ device: strip, outlet: 0 }] }]
 `
 const WHERE = 'Where is this virtual machine?'
-const ONLY_POWER = { skip: 'proxmox,notifications,ups,updates,pbs,page' }
+const ONLY_POWER = { skip: 'proxmox,notifications,ups,ssh,pbs,page' }
 
 async function siteInVm(text = CONFIG) {
   const site = await SetupSite.open()
