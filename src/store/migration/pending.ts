@@ -65,12 +65,13 @@ export class PendingMigration {
   /** Copies the old state and writes the new one. If that fails, the migration is staged again. */
   commit(): StoreResult {
     const atMs = this.#options.now().monoMs
-    const isDue = this.#lastFailure === undefined || atMs - this.#lastFailure.atMs >= RETRY_MS
-    const result = isDue ? this.#copyAndWrite() : (this.#lastFailure?.failure as StoreFailure)
-    if (result.ok) return result
-    if (isDue) this.#lastFailure = { failure: result, atMs }
+    if (this.#lastFailure === undefined || atMs - this.#lastFailure.atMs >= RETRY_MS) {
+      const result = this.#copyAndWrite()
+      if (result.ok) return result
+      this.#lastFailure = { failure: result, atMs }
+    }
     this.stage()
-    return result
+    return this.#lastFailure.failure
   }
 
   /** Writes the state as it is on disk to an empty file. Throws SQLite errors. */
