@@ -52,7 +52,7 @@ const OF_0_10 = [
   ...['PveStorageFull firing', 'PveApplicationDown firing', '53/udp of main/lxc/150 down'],
 ]
 
-/** What each sample must still mean. */
+/** The facts that each sample must still show. */
 const MEANINGS: Record<string, Record<string, string[]>> = {
   'schema-3': {
     cycling: ['ups cycle of pve3: on', 'returning, pve1: starting'],

@@ -16,7 +16,7 @@ export type RemedyTarget = {
 export type Remedy = {
   readonly order: GuestRemedy
   readonly target: RemedyTarget
-  /** What its message has said that it interrupts. */
+  /** The interruptions that its message has named. */
   readonly named: readonly Interruption[]
 }
 

@@ -22,7 +22,7 @@ type Entries = ReadonlyMap<string, string>
 /** Returns the JSON of a row without the secrets that old releases stored. */
 export type SecretRemover = (collection: string, json: string) => string
 
-/** What a leader has to write to bring etcd into today's format. */
+/** The writes and deletions by which a leader brings etcd into today's format. */
 export type EtcdConversion = {
   /** The keys to write before the head names the new format. An undefined value deletes its key. */
   readonly writes: ReadonlyMap<string, string | undefined>

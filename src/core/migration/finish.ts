@@ -5,7 +5,7 @@ import { lacksProxmoxAnswer, lacksTestedOutlets, lacksTestProof, type OldHostRow
 
 type Outlet = { readonly device: string; readonly outlet: string }
 
-/** What the configuration says about a host. The first of the `levels` has its primary outlets. */
+/** A host as the configuration describes it. The first of the `levels` has its primary outlets. */
 type ConfiguredHost = {
   readonly name: string
   readonly address: string
