@@ -35,7 +35,7 @@ tests:
               summary: 'cluster home has lost quorum'
               description: &quorum >-
                 A node, or the whole cluster, has lost quorum. Nodes with active HA will reset themselves.
-                Check the network between the nodes, and run pvecm status on each.
+                Check the network between the nodes, and run `pvecm status` on each.
               runbook_url: docs/runbook.md#pvequorumlost
           - exp_labels: { severity: critical, cluster: attic, node: pve3 }
             exp_annotations:

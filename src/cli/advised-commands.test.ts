@@ -32,7 +32,7 @@ test.each([
   const machine = inspectMachine()
 
   for (const risks of [findConfigurationRisks(configuration, machine), await auditOffline(configuration)])
-    expect(risks.map(describeRemedy)).toContain(`Run ${command}.`)
+    expect(risks.map(describeRemedy)).toContain(`Run \`${command}\`.`)
   const { policy } = await createComponents(configuration, new SystemClock())
   const facts = { ...listAlertingTargets(configuration), hasProxmox: false, needsRestart: ['http'] }
   expect(toRiskViews(listRisks({ ...healthySiteState(), policy }, facts)).map((risk) => risk.command)).toEqual(

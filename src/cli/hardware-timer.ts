@@ -51,7 +51,7 @@ function describeTimer(host: string, { name, state, problem, proof, objection, s
   if (selfReset !== undefined && proof !== undefined)
     return [summary, `${host} ${selfReset}. In the test, the timer fired after ${formatDurationText(proof.resetMs)}.`]
   if (state === 'pending' || state === 'active')
-    return [summary, `To prove that it works, run proxmox-watchdog node-watchdog test ${host}`]
+    return [summary, `To prove that it works, run \`proxmox-watchdog node-watchdog test ${host}\``]
   if (state === 'fallback') return [summary, `Reason: ${problem}`]
   return [
     summary,
@@ -62,6 +62,6 @@ function describeTimer(host: string, { name, state, problem, proof, objection, s
     '- A kernel panic reboots the node after 30 s, unless kernel.panic is already set.',
     `- The risk: ${TIMER_RISK}.`,
     '',
-    `To enable it, run proxmox-watchdog node-watchdog hardware ${host} --enable`,
+    `To enable it, run \`proxmox-watchdog node-watchdog hardware ${host} --enable\``,
   ]
 }

@@ -86,7 +86,7 @@ test('with a file, advice names only the variables that override it', () => {
   const text = `${FILE}rounds: { interval: 10s }\n`
   const advice = listAdvice({ FAILURE_THRESHOLD: '1' }, text)
   expect(advice['quick-to-cut']).toMatch(/^Increase `rounds.interval` or FAILURE_THRESHOLD so .* s\.$/)
-  expect(advice['no-channel']).toBe('Run sudo proxmox-watchdog setup notifications.')
+  expect(advice['no-channel']).toBe('Run `sudo proxmox-watchdog setup notifications`.')
 })
 
 test('with a file and HOSTS, advice says what keeps `setup` from running', () => {

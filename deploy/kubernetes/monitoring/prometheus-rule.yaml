@@ -132,7 +132,7 @@ spec:
             severity: warning
           annotations:
             summary: HA cannot manage {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }}
-            description: "HA cannot manage a guest: no node is available for it, its state is unknown, or the resource manager on its node has stopped reporting. Run ha-manager status on a node."
+            description: "HA cannot manage a guest: no node is available for it, its state is unknown, or the resource manager on its node has stopped reporting. Run `ha-manager status` on a node."
             runbook_url: docs/runbook.md#pvehastuck
         - alert: PveFenceCountdown
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveFenceCountdown"})
@@ -149,7 +149,7 @@ spec:
             severity: warning
           annotations:
             summary: HA would be unable to restart {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} if its node failed
-            description: If a guest’s node failed, HA would be unable to restart the guest elsewhere, for example because it has a local disk. Run proxmox-watchdog what-if to see what else a failure would affect.
+            description: If a guest’s node failed, HA would be unable to restart the guest elsewhere, for example because it has a local disk. Run `proxmox-watchdog what-if` to see what else a failure would affect.
             runbook_url: docs/runbook.md#pvehaunrecoverable
         - alert: PvePrivilegeLost
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PvePrivilegeLost"})
@@ -167,7 +167,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is missing from the configuration"
-            description: A node has joined the cluster but is not configured as a host or an endpoint, so the watchdog does not protect it. Run proxmox-watchdog setup proxmox to add it.
+            description: A node has joined the cluster but is not configured as a host or an endpoint, so the watchdog does not protect it. Run `proxmox-watchdog setup proxmox` to add it.
             runbook_url: docs/runbook.md#pvenodejoined
         - alert: PveNodeLeft
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeLeft"})
@@ -176,7 +176,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ $labels.node }} has left cluster {{ $labels.cluster }}"
-            description: A node has left the cluster, but is still in the configuration as a host or an endpoint. Run proxmox-watchdog setup proxmox to remove it.
+            description: A node has left the cluster, but is still in the configuration as a host or an endpoint. Run `proxmox-watchdog setup proxmox` to remove it.
             runbook_url: docs/runbook.md#pvenodeleft
         - alert: PveQuorumLost
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveQuorumLost"})
@@ -185,7 +185,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} has lost quorum"
-            description: A node, or the whole cluster, has lost quorum. Nodes with active HA will reset themselves. Check the network between the nodes, and run pvecm status on each.
+            description: A node, or the whole cluster, has lost quorum. Nodes with active HA will reset themselves. Check the network between the nodes, and run `pvecm status` on each.
             runbook_url: docs/runbook.md#pvequorumlost
         - alert: PveMarginZero
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveMarginZero"})
@@ -220,7 +220,7 @@ spec:
             severity: warning
           annotations:
             summary: The API token for cluster {{ $labels.cluster }} expires soon
-            description: The API token expires within 14 days, and is in the last quarter of its life. This is reported again two days before it expires. Run proxmox-watchdog setup proxmox --replace-token.
+            description: The API token expires within 14 days, and is in the last quarter of its life. This is reported again two days before it expires. Run `proxmox-watchdog setup proxmox --replace-token`.
             runbook_url: docs/runbook.md#pvetokenexpiring
         - alert: PveViewsDisagree
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveViewsDisagree"})
@@ -229,7 +229,7 @@ spec:
             severity: warning
           annotations:
             summary: The nodes of cluster {{ $labels.cluster }} disagree about its state
-            description: The nodes disagree about cluster membership, quorum or the corosync.conf version. Run proxmox-watchdog cluster to see what each node reports.
+            description: The nodes disagree about cluster membership, quorum or the corosync.conf version. Run `proxmox-watchdog cluster` to see what each node reports.
             runbook_url: docs/runbook.md#pveviewsdisagree
         - alert: PveViewStale
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveViewStale"})
@@ -238,7 +238,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is not reporting its status"
-            description: An online node is not reporting the cluster status, or no node is reporting it. Actions that depend on the status are blocked. Run proxmox-watchdog proxmox check to test the connection.
+            description: An online node is not reporting the cluster status, or no node is reporting it. Actions that depend on the status are blocked. Run `proxmox-watchdog proxmox check` to test the connection.
             runbook_url: docs/runbook.md#pveviewstale
         - alert: PveBondDegraded
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBondDegraded"})
@@ -247,7 +247,7 @@ spec:
             severity: warning
           annotations:
             summary: Network bond {{ $labels.bond }} on {{ $labels.node }} has lost its link on {{ $labels.port }}
-            description: A member of a network bond has no link, has left the bond or is missing. Run cat /proc/net/bonding/* on the node, then check the cable, the switch port and the network card.
+            description: A member of a network bond has no link, has left the bond or is missing. Run `cat /proc/net/bonding/*` on the node, then check the cable, the switch port and the network card.
             runbook_url: docs/runbook.md#pvebonddegraded
         - alert: PveShutdownStuck
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveShutdownStuck"})
@@ -264,7 +264,7 @@ spec:
             severity: warning
           annotations:
             summary: A certificate on {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} expires soon
-            description: A node certificate expires within 12 days (`thresholds.certificateDaysLeft`), or a short-lived one is in the last quarter of its lifetime. Proxmox normally renews its own certificates two weeks before they expire. Renew the certificate with pvecm updatecerts or ACME.
+            description: A node certificate expires within 12 days (`thresholds.certificateDaysLeft`), or a short-lived one is in the last quarter of its lifetime. Proxmox normally renews its own certificates two weeks before they expire. Renew the certificate with `pvecm updatecerts` or ACME.
             runbook_url: docs/runbook.md#pvecertificateexpiring
         - alert: PveTimeSkew
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveTimeSkew"})
@@ -282,7 +282,7 @@ spec:
             severity: warning
           annotations:
             summary: Corosync link {{ $labels.link }} is down
-            description: A corosync link between two online nodes is down, so the cluster depends on its other links. Run corosync-cfgtool -n on these nodes, then check the cable, switch port and network card for that link.
+            description: A corosync link between two online nodes is down, so the cluster depends on its other links. Run `corosync-cfgtool -n` on these nodes, then check the cable, switch port and network card for that link.
             runbook_url: docs/runbook.md#pvecorosynclinkdown
         - alert: PveCorosyncLinkFlapping
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCorosyncLinkFlapping"})
@@ -290,7 +290,7 @@ spec:
             severity: warning
           annotations:
             summary: Corosync link {{ $labels.link }} is flapping
-            description: A corosync link has gone down and come back up more than `thresholds.linkFlaps` times within an hour. Run corosync-cfgtool -n on these nodes, then check the cable, switch port and network card for that link.
+            description: A corosync link has gone down and come back up more than `thresholds.linkFlaps` times within an hour. Run `corosync-cfgtool -n` on these nodes, then check the cable, switch port and network card for that link.
             runbook_url: docs/runbook.md#pvecorosynclinkflapping
         - alert: PveNodeOffline
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeOffline"})
@@ -335,7 +335,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ $labels.service }} is not running on {{ $labels.node }}"
-            description: An essential service, such as pvescheduler or pvestatd, is enabled on a node but is not running. One of Proxmox’s own daemons is reported within three minutes if it has failed. Run systemctl status on the node to see why, then start the service.
+            description: An essential service, such as pvescheduler or pvestatd, is enabled on a node but is not running. One of Proxmox’s own daemons is reported within three minutes if it has failed. Run `systemctl status` on the node to see why, then start the service.
             runbook_url: docs/runbook.md#pveservicedown
         - alert: PveNodeRebooted
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeRebooted"})
@@ -516,7 +516,7 @@ spec:
             severity: warning
           annotations:
             summary: Ceph reports a warning in cluster {{ $labels.cluster }}
-            description: Ceph reports HEALTH_WARN. Muted checks, the watchdog's own `noout` and the effects of a planned reboot are ignored. Run ceph health detail on a node.
+            description: Ceph reports HEALTH_WARN. Muted checks, the watchdog's own `noout` and the effects of a planned reboot are ignored. Run `ceph health detail` on a node.
             runbook_url: docs/runbook.md#pvecephwarning
         - alert: PveCephError
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCephError"})
@@ -525,7 +525,7 @@ spec:
             severity: critical
           annotations:
             summary: Ceph reports an error in cluster {{ $labels.cluster }}
-            description: Ceph reports HEALTH_ERR, so guests may be unable to read or write. Run ceph health detail on a node.
+            description: Ceph reports HEALTH_ERR, so guests may be unable to read or write. Run `ceph health detail` on a node.
             runbook_url: docs/runbook.md#pvecepherror
         - alert: PveDiskFailing
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveDiskFailing"})
@@ -574,7 +574,7 @@ spec:
             severity: warning
           annotations:
             summary: Disk {{ $labels.disk }} on {{ $labels.node }} has I/O errors
-            description: A node’s kernel has logged I/O errors on a disk. Run journalctl -k on the node, then check the disk’s cable, power supply and SMART data.
+            description: A node’s kernel has logged I/O errors on a disk. Run `journalctl -k` on the node, then check the disk’s cable, power supply and SMART data.
             runbook_url: docs/runbook.md#pvediskioerrors
         - alert: PveRaidDegraded
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveRaidDegraded"})
@@ -582,7 +582,7 @@ spec:
             severity: critical
           annotations:
             summary: Software RAID {{ $labels.array }} on {{ $labels.node }} is degraded
-            description: The kernel or mdadm has logged that a software RAID has lost a member. Run cat /proc/mdstat on the node, or lvs -a for LVM, and reconnect or replace the missing disk.
+            description: The kernel or mdadm has logged that a software RAID has lost a member. Run `cat /proc/mdstat` on the node, or `lvs -a` for LVM, and reconnect or replace the missing disk.
             runbook_url: docs/runbook.md#pveraiddegraded
         - alert: PvePoolStopped
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PvePoolStopped"})
@@ -590,7 +590,7 @@ spec:
             severity: critical
           annotations:
             summary: ZFS pool {{ $labels.pool }} on {{ $labels.node }} is not accepting writes
-            description: The kernel has suspended a ZFS pool, or an LVM thin pool has run out of space, become read-only or failed. Run zpool status or lvs -a on the node. Reconnect the disks or free up space before you resume any guests.
+            description: The kernel has suspended a ZFS pool, or an LVM thin pool has run out of space, become read-only or failed. Run `zpool status` or `lvs -a` on the node. Reconnect the disks or free up space before you resume any guests.
             runbook_url: docs/runbook.md#pvepoolstopped
         - alert: PveStorageFull
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveStorageFull"})
@@ -608,7 +608,7 @@ spec:
             severity: critical
           annotations:
             summary: Storage {{ with $labels.node }}{{ . }}{{ end }}{{ with $labels.storage }}{{ if or $labels.node }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.node $labels.storage }} in {{ end }}cluster {{ $labels.cluster }} is not active
-            description: An enabled storage is inactive, although its node has been up for at least ten minutes. Run pvesm status on the node to see the error.
+            description: An enabled storage is inactive, although its node has been up for at least ten minutes. Run `pvesm status` on the node to see the error.
             runbook_url: docs/runbook.md#pvestorageinactive
         - alert: PveThinPoolMetadataFull
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveThinPoolMetadataFull"})
@@ -624,7 +624,7 @@ spec:
             severity: critical
           annotations:
             summary: ZFS pool {{ $labels.pool }} on {{ $labels.node }} is degraded
-            description: A ZFS pool, or one of its members, is not ONLINE, or a hot spare has taken over from a disk. Run zpool status on the node, and reconnect or replace the affected disk.
+            description: A ZFS pool, or one of its members, is not ONLINE, or a hot spare has taken over from a disk. Run `zpool status` on the node, and reconnect or replace the affected disk.
             runbook_url: docs/runbook.md#pvezfspooldegraded
         - alert: PveZfsErrors
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveZfsErrors"})
@@ -632,7 +632,7 @@ spec:
             severity: warning
           annotations:
             summary: ZFS pool {{ $labels.pool }} on {{ $labels.node }} has errors
-            description: A ZFS pool has read, write or checksum errors or damaged data, or its last scrub found errors. Run zpool status -v on the node to see which disks and files are affected.
+            description: A ZFS pool has read, write or checksum errors or damaged data, or its last scrub found errors. Run `zpool status -v` on the node to see which disks and files are affected.
             runbook_url: docs/runbook.md#pvezfserrors
         - alert: PveBackupRunningLong
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBackupRunningLong"})
@@ -703,7 +703,7 @@ spec:
             severity: warning
           annotations:
             summary: Replication job {{ with $labels.exported_job }}{{ . }}{{ end }}{{ if or $labels.exported_job }} in {{ end }}cluster {{ $labels.cluster }} is overdue
-            description: The last successful replication was more than three scheduled intervals ago. Run pvesr status on the source node.
+            description: The last successful replication was more than three scheduled intervals ago. Run `pvesr status` on the source node.
             runbook_url: docs/runbook.md#pvereplicationstale
         - alert: PveUnwatched
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveUnwatched"})
@@ -712,7 +712,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is only partially monitored"
-            description: A cluster check has been unable to fetch its data for half an hour. The alert explains what is not being monitored and why. Run proxmox-watchdog proxmox check, then inspect the node.
+            description: A cluster check has been unable to fetch its data for half an hour. The alert explains what is not being monitored and why. Run `proxmox-watchdog proxmox check`, then inspect the node.
             runbook_url: docs/runbook.md#pveunwatched
         - alert: PvePrivilegeMissing
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PvePrivilegeMissing"})
@@ -790,7 +790,7 @@ spec:
             severity: warning
           annotations:
             summary: The monitoring of {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} on {{ end }}Backup Server {{ $labels.server }} is failing
-            description: A Backup Server check has been unable to fetch its data for half an hour. The alert explains what is not being monitored and why. Run proxmox-watchdog proxmox check to test the connection and the token.
+            description: A Backup Server check has been unable to fetch its data for half an hour. The alert explains what is not being monitored and why. Run `proxmox-watchdog proxmox check` to test the connection and the token.
             runbook_url: docs/runbook.md#pbsunwatched
         - alert: PbsPrivilegeMissing
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PbsPrivilegeMissing"})

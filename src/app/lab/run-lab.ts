@@ -324,7 +324,7 @@ const SUGGESTED_COMMANDS = [
   ['lab mains off', 'start a power failure; see ups status and ups plan; end it with lab mains on'],
   ['updates run', 'update the nodes one by one; try updates plan or lab hang-reboot pve2 first'],
   ['outlets verify pve2 --drain', 'test the recovery of a host; try lab swap-plug pve2 first'],
-  ['lab discord down', 'break Discord; alerts are queued until you run lab discord up'],
+  ['lab discord down', 'break Discord; alerts are queued until you run `lab discord up`'],
   ['alerts list', 'show alerts and who was notified'],
 ] as const
 const SINGLE_NODE_COMMANDS = [

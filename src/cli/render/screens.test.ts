@@ -40,7 +40,7 @@ const FINDINGS: readonly AuditFinding[] = [
   {
     ...{ code: 'no-drill', severity: 'warning', sentence: 'No drill has tested the channels yet.' },
     why: 'A channel that has not been tested recently may have stopped working.',
-    remedy: 'Run proxmox-watchdog alerts drill to test every channel.',
+    remedy: 'Run `proxmox-watchdog alerts drill` to test every channel.',
   },
   fence('pve1'),
   fence('pve2'),

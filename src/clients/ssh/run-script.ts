@@ -231,7 +231,7 @@ const SSH_ERRORS: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
   [
     /UNPROTECTED PRIVATE KEY|bad permissions/i,
     'unauthorized',
-    'cannot be reached by SSH because other users can read the private key file. Run chmod 600 on the file',
+    'cannot be reached by SSH because other users can read the private key file. Run `chmod 600` on the file',
   ],
   [/Permission denied|Too many authentication failures|no mutual signature/i, 'unauthorized', 'rejected the SSH key'],
   [

@@ -65,7 +65,7 @@ export const dryRunRule = (sentence: string): HoldRule<'dry-run'> => ({
     if (getEffectiveMode(state) === 'act') return undefined
     const forcedReason = getMeta(state).forcedDryRun
     if (forcedReason === undefined) return sentence
-    return `${forcedReason} Automatic switching is suspended. Check the outlets, then run proxmox-watchdog resume.`
+    return `${forcedReason} Automatic switching is suspended. Check the outlets, then run \`proxmox-watchdog resume\`.`
   },
 })
 
@@ -207,7 +207,7 @@ export const installingPackagesRule = (scope: 'always' | 'unless-paused'): HoldR
   check(state, { host = '' }) {
     const run = findUpdateInstallingPackages(state, host)
     if (run === undefined || (scope === 'unless-paused' && run.paused !== undefined)) return undefined
-    const overrideHint = scope === 'always' ? '' : ' To proceed anyway, first run proxmox-watchdog updates pause.'
+    const overrideHint = scope === 'always' ? '' : ' To proceed anyway, first run `proxmox-watchdog updates pause`.'
     return `${host} is installing packages, and may not boot again if it loses power now.${overrideHint}`
   },
 })

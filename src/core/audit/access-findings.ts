@@ -56,11 +56,13 @@ function tokenFindings({ cluster, features: configured, permissions, model }: Au
   const found: Risk[] = []
   if (missingPrivileges.length > 0) {
     const sentence = `The token for ${owner} lacks ${formatList(missingPrivileges)}.`
-    found.push(createRisk('token-lacks', sentence, { ...scope, remedy: `Run the commands printed by ${roleCommand}.` }))
+    found.push(
+      createRisk('token-lacks', sentence, { ...scope, remedy: `Run the commands printed by \`${roleCommand}\`.` }),
+    )
   }
   if (excessPrivileges.length > 0) {
     const sentence = `The token for ${owner} has more privileges than it needs: ${formatShortList(excessPrivileges, 6)}.`
-    const remedy = `Run proxmox-watchdog setup proxmox --revoke-privileges. If they remain, create a new token with the commands printed by ${roleCommand}.`
+    const remedy = `Run \`proxmox-watchdog setup proxmox --revoke-privileges\`. If they remain, create a new token with the commands printed by \`${roleCommand}\`.`
     found.push(createRisk('token-too-strong', sentence, { ...scope, remedy }))
   }
   return found

@@ -43,7 +43,7 @@ export function disarmedHaFindings({ cluster, model, disarmed }: AuditedCluster)
     createRisk('ha-disarmed', sentence, {
       ...scope,
       severity,
-      remedy: 'To arm it now, run proxmox-watchdog node-watchdog arm NODE.',
+      remedy: 'To arm it now, run `proxmox-watchdog node-watchdog arm NODE`.',
     }),
   ]
 }

@@ -14,7 +14,7 @@ export function guestFindings({ cluster, guestWatchdogs = [] }: AuditedCluster):
           cluster,
           node: guest.node,
           subjects: [formatGuestName(guest)],
-          remedy: `Run proxmox-watchdog guests watchdog status ${guest.vmid} to see what to do.`,
+          remedy: `Run \`proxmox-watchdog guests watchdog status ${guest.vmid}\` to see what to do.`,
         },
       ),
     )

@@ -26,7 +26,7 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
   }
   if (isSelfFencingActive(facts) === true) {
     const sentence = `HA is active on ${node}, so the node will reset itself if it loses quorum for about a minute.`
-    const remedy = `Before you work on its network, run proxmox-watchdog node-watchdog disarm ${node} --for 2h.`
+    const remedy = `Before you work on its network, run \`proxmox-watchdog node-watchdog disarm ${node} --for 2h\`.`
     found.push(createRisk('self-fence-active', sentence, { ...scope, remedy }))
   } else if (isDeviceOpen === true || hasClient === true)
     found.push(openWatchdogDeviceFinding(facts, hasClient, hasHaServices, model?.nodes.length === 1, scope))
@@ -62,10 +62,10 @@ function openWatchdogDeviceFinding(
   if (hasHaServices || timer === 'proved') return createRisk('time-bomb', sentence, { ...scope, severity: 'info' })
   // Disarming would also stop a hardware timer, which may be all that ends a hang.
   if (timer === 'needed' || usesSoftdog(facts) === false) {
-    const remedy = `Keep it running, so that a hardware timer can reset the node after a hang: see proxmox-watchdog node-watchdog hardware ${node}.`
+    const remedy = `Keep it running, so that a hardware timer can reset the node after a hang: see \`proxmox-watchdog node-watchdog hardware ${node}\`.`
     return createRisk('time-bomb', sentence, { ...scope, severity: 'info', remedy })
   }
-  const remedy = `${isSingleNode ? 'To close it' : 'If you do not use HA'}, run proxmox-watchdog node-watchdog disarm ${node} --for-good. Otherwise never kill or stop watchdog-mux.`
+  const remedy = `${isSingleNode ? 'To close it' : 'If you do not use HA'}, run \`proxmox-watchdog node-watchdog disarm ${node} --for-good\`. Otherwise never kill or stop watchdog-mux.`
   return createRisk('time-bomb', sentence, { ...scope, remedy })
 }
 
@@ -98,7 +98,7 @@ function stoppedWatchdogMuxFindings(
   if (!isMuxStopped || !hasHaServices) return []
   const masked = /^masked/.test(unit?.enabled ?? '')
   const sentence = `watchdog-mux on ${node} is not running${masked ? ' and is masked' : ''}, but the cluster has HA resources.`
-  const remedy = `Run proxmox-watchdog node-watchdog arm ${node}, or take the node out of HA.`
+  const remedy = `Run \`proxmox-watchdog node-watchdog arm ${node}\`, or take the node out of HA.`
   return [createRisk('mux-missing', sentence, { ...scope, remedy })]
 }
 
@@ -117,7 +117,7 @@ export function softdogFindings({ cluster, nodes }: AuditedCluster): readonly Ri
   )
   if (softdogNodes.length === 0) return []
   const names = softdogNodes.map(({ node }) => node)
-  const remedy = `A power cycle can still recover a hung node. To see whether its board has a timer that can, run proxmox-watchdog node-watchdog hardware ${softdogNodes[0]?.node}.`
+  const remedy = `A power cycle can still recover a hung node. To see whether its board has a timer that can, run \`proxmox-watchdog node-watchdog hardware ${softdogNodes[0]?.node}\`.`
   const sentence = `The watchdog device on ${formatList(names)} is softdog, which cannot reset a node whose kernel panics or hangs.`
   return [createRisk('softdog', sentence, { cluster, subjects: names, remedy })]
 }

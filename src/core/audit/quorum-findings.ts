@@ -54,7 +54,7 @@ export function listQuorumLossRisks(model: ClusterModel, nodes: readonly NodeFac
     qdeviceNode === undefined
       ? 'add a QDevice'
       : `move the QDevice from ${qdeviceNode} to a machine outside the cluster`
-  const remedy = `Restore any missing votes, or ${qdeviceRemedy}. Before maintenance, disarm HA: proxmox-watchdog node-watchdog disarm NODE --for 2h.`
+  const remedy = `Restore any missing votes, or ${qdeviceRemedy}. Before maintenance, disarm HA: \`proxmox-watchdog node-watchdog disarm NODE --for 2h\`.`
   const details = { cluster, subjects: criticalNodes, remedy }
   if (fencingNodes.length === 0) {
     const sentence = `${prefix}. HA is not active on any node, so no nodes would be reset.`

@@ -20,7 +20,7 @@ test.each([
   ['start', getAdvice('PveGuestNotStarted')],
   ['start', getAdvice('PveHaError')],
   ['start', getAdvice('PveGuestLeftDown')],
-  ['resume', formatCommands('To resume it, run qm resume 100.', true)],
+  ['resume', formatCommands('To resume it, run `qm resume 100`.', true)],
 ] as const)('a message that can %s its guest points to the button instead of saying: %s', (order, advice) => {
   expect(advice).toContain('web UI')
   expect(reword(advice, order)).toEqual([expect.stringMatching(/^(?!.*web UI).*ress “.+” under this message/)])

@@ -74,5 +74,5 @@ export function describeDeadApiService(node: string, service: ApiService): strin
 }
 
 export function adviseStart(service: string): string {
-  return `Run systemctl start ${service} on the node. To see why it stopped, run journalctl -u ${service}.`
+  return `Run \`systemctl start ${service}\` on the node. To see why it stopped, run \`journalctl -u ${service}\`.`
 }

@@ -15,7 +15,7 @@ const COMMANDS: Readonly<Record<AdvisedOrder['kind'], string>> = {
 
 export function formatAdvice({ text, order }: Advice): string {
   if (order === undefined) return text
-  return `${text} run proxmox-watchdog ${COMMANDS[order.kind]}${order.target === '*' ? '' : ` ${order.target}`}.`
+  return `${text} run \`proxmox-watchdog ${COMMANDS[order.kind]}${order.target === '*' ? '' : ` ${order.target}`}\`.`
 }
 
 export function withPreface(preface: string, advice: Advice): Advice {

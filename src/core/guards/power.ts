@@ -95,7 +95,7 @@ function checkHostRunsWatchdog({ state, host, purpose }: GuardContext): string |
 function checkDeviceIdentity({ state, host }: GuardContext): string | undefined {
   const mismatchedOutlet = listHostOutlets(host).find(({ device }) => state.liveDevices[device]?.identityOk === false)
   if (mismatchedOutlet === undefined) return undefined
-  return `${mismatchedOutlet.device} is reporting a different identity than the one on record. If it was replaced, run proxmox-watchdog devices accept ${mismatchedOutlet.device}.`
+  return `${mismatchedOutlet.device} is reporting a different identity than the one on record. If it was replaced, run \`proxmox-watchdog devices accept ${mismatchedOutlet.device}\`.`
 }
 
 function checkDeviceReachable({ state, host, ownOperation }: GuardContext): string | undefined {

@@ -6,14 +6,14 @@ import { adviseOnGuards } from './remedies.ts'
 const describeRemedy = (state, host, codes) => formatAdvice(adviseOnGuards(state, host, codes))
 
 test.each([
-  ['wedged', 'run proxmox-watchdog outlets cycle pve2.'],
+  ['wedged', 'run `proxmox-watchdog outlets cycle pve2`.'],
   ['unmapped', 'use its reset or power button.'],
   ['mapping-suspect', 'use its reset or power button.'],
 ])('the advice for a wedged member of a cluster names the service first, and then the reset (%s)', (guard, reset) => {
   const refusals = [guard, 'peers-see-it'].map((code) => ({ code, sentence: '' }))
   const liveHosts = { pve2: { ...hostNow('pve2', 'wedged', 0), wedgedRounds: 3, refusals } }
   expect(describeRemedy({ ...healthySiteState(), liveHosts }, 'pve2', [guard])).toMatch(
-    new RegExp(`systemctl start pveproxy. If you cannot, .*${reset}$`),
+    new RegExp(`\`systemctl start pveproxy\`. If you cannot, .*${reset}$`),
   )
 })
 

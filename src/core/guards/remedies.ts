@@ -67,7 +67,7 @@ const REMEDIES: Remedies = {
   'peers-see-it': checkNetwork,
   'seen-elsewhere': checkNetwork,
   storm: say('Check the network and the power supply that these hosts share.'),
-  'split-brain-risk': say('Check the cluster network, and run pvecm status on each node.'),
+  'split-brain-risk': say('Check the cluster network, and run `pvecm status` on each node.'),
   'storage-hold': say('Repair the storage first.'),
   'store-unavailable': say('Check the watchdog’s disk, or restart the host by hand.'),
   'power-device-unreachable': say('Check the power device and its network, or restart the host by hand.'),
@@ -102,7 +102,7 @@ function isProbedAtPveproxy({ policy }: State, host: string): boolean {
 /** The probes cannot tell a dead web service from a lost system disk, but a login can. */
 function adviseOnWedgedNode(host: string, refusals: readonly Hold<GuardCode>[]): Advice {
   const guests = isSeenByPeers(refusals) ? 'It is still in its cluster, and its guests' : 'Its guests'
-  const text = `${guests} may be running. Log in and run systemctl start pveproxy. If you cannot, or get I/O errors, reset it, which stops its guests:`
+  const text = `${guests} may be running. Log in and run \`systemctl start pveproxy\`. If you cannot, or get I/O errors, reset it, which stops its guests:`
   return refusals.some(({ code }) => OUTLET_GUARDS.includes(code))
     ? { text: `${text} use its reset or power button.` }
     : { text, order: { kind: 'power-cycle', target: host } }
@@ -131,7 +131,7 @@ function adviseOnAddress(state: State, host: string): string {
   const { variables } = state.policy
   const correction = isSetByVariable(variables, 'HOSTS')
     ? 'If it has a new address, correct HOSTS.'
-    : wordForVariables('If it has a new address, run proxmox-watchdog setup proxmox.', variables)
+    : wordForVariables('If it has a new address, run `proxmox-watchdog setup proxmox`.', variables)
   const next = state.liveHosts[host]?.wedgedRounds ? 'If they are in order, check pveproxy at its console.' : correction
   return `Check its address (${address}), the network and the firewall. ${next}`
 }

@@ -43,7 +43,7 @@ export function diagnoseVmWatchdog(facts: WatchdogFacts): Diagnosis {
 }
 
 export function pausedVmAdvice(vmid: number): string {
-  return `The VM was paused when its watchdog expired. To restart the VM, run this on its node: qm reset ${vmid} && qm resume ${vmid}`
+  return `The VM was paused when its watchdog expired. To restart the VM, run this on its node: \`qm reset ${vmid} && qm resume ${vmid}\``
 }
 
 function explainMissingDriver(inspection: GuestInspection | undefined): string {
@@ -84,7 +84,7 @@ export function isSameDevice(a: WatchdogDevice | undefined, b: WatchdogDevice | 
 export function restartAdvice(guest: GuestModel, { current, next }: WatchdogSettings): string | undefined {
   if (isSameDevice(current, next)) return undefined
   return (
-    `The change takes effect when Proxmox next starts the VM: run qm reboot ${guest.vmid} on ${guest.node}. ` +
+    `The change takes effect when Proxmox next starts the VM: run \`qm reboot ${guest.vmid}\` on ${guest.node}. ` +
     `${formatGuestName(guest)} will be unavailable while it shuts down and boots. ` +
     'A reboot from inside the VM, a reset or a live migration is not enough.'
   )

@@ -81,5 +81,5 @@ function describeExclusion(guest: GuestModel): string | undefined {
 function describeMissingPrivilege({ vmid }: GuestModel, cause: LossCause, privileges: OutlookInputs['privileges']) {
   const [privilege, path] = cause === 'ha-error' ? ['Sys.Console', '/'] : ['VM.PowerMgmt', `/vms/${vmid}`]
   if (privileges === undefined || getGrantedPrivileges(path, privileges).includes(privilege)) return undefined
-  return `The API token lacks ${privilege}. To see how to grant it, run proxmox-watchdog proxmox check.`
+  return `The API token lacks ${privilege}. To see how to grant it, run \`proxmox-watchdog proxmox check\`.`
 }

@@ -146,7 +146,7 @@ function acceptDevice(draft: Draft, order: Extract<OperatorRequest, { order: 'ac
   const deviceState = draft.state.liveDevices[order.device]
   if (deviceState !== undefined) draft.put('liveDevices', order.device, { ...deviceState, identityOk: undefined })
   const sentence = `The identity of ${order.device} will be recorded the next time the device responds.`
-  const warning = 'Verify the outlet of each connected host: proxmox-watchdog outlets verify HOST.'
+  const warning = 'Verify the outlet of each connected host: `proxmox-watchdog outlets verify HOST`.'
   draft.report('identity-accepted', `${order.by}: ${sentence} ${warning}`, { device: order.device })
   for (const host of getPolicyIndex(draft.state.policy).hostsOnDevice(order.device)) {
     const suspect = {

@@ -178,7 +178,7 @@ function wakePoweredHost(draft: Draft, order: SwitchOrder, host: HostPolicy): vo
     graceUntil === undefined || isReached(graceUntil, draft.now)
       ? ''
       : ' It was switched on recently and may still be booting.'
-  const sentence = `${name} is not responding, but its power is already on and it has no wakeOnLan setting.${bootingNote} To start it, power-cycle it: proxmox-watchdog outlets cycle ${name}.`
+  const sentence = `${name} is not responding, but its power is already on and it has no wakeOnLan setting.${bootingNote} To start it, power-cycle it: \`proxmox-watchdog outlets cycle ${name}\`.`
   refuseOperatorRequest(draft, order, 'needs-cycle', sentence, name)
 }
 
@@ -203,7 +203,7 @@ function confirmWaking(draft: Draft, order: SwitchOrder, host: HostPolicy): void
     host: name,
   })
   const needsAdvice = host.levels.length > 0 && !canWakeDirectly(draft.state, host)
-  const advice = needsAdvice ? ` If it stays off, run proxmox-watchdog outlets cycle ${name}.` : ''
+  const advice = needsAdvice ? ` If it stays off, run \`proxmox-watchdog outlets cycle ${name}\`.` : ''
   respondToOperator(draft, true, 'turning-on', `${name} is being started with Wake-on-LAN.${advice}`)
 }
 

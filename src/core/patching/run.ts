@@ -101,7 +101,7 @@ export function summarizePatchRun({ state, guests, error, startedAt, reportedAt 
     formatGuestList('Packages held back', ({ held = 0 }) => held > 0),
     formatGuestList('Skipped', (guest) => guest.state === 'skipped'),
     formatGuestList('Not touched', (guest) => guest.state === 'waiting'),
-    state === 'failed' ? 'To continue, fix the cause and run patch-guests again.' : undefined,
+    state === 'failed' ? 'To continue, fix the cause and run `patch-guests` again.' : undefined,
   ]
     .filter((part) => part !== undefined)
     .join(' ')

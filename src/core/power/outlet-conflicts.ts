@@ -119,7 +119,7 @@ export function reportOutletConflicts(
 export function getConflictRemedy(code: OutletConflict['code'], host: string, { variables }: Policy): string {
   const setting = isSetByVariable(variables, 'HOSTS') ? 'the outlet in HOSTS' : '`outlet` in the configuration'
   if (code === 'outlet-missing') return `The outlet cannot be switched. Correct ${setting}.`
-  return `${host} will not be power-cycled automatically through this outlet until the conflict is resolved. Correct ${setting}, rename the outlet on the device, or run proxmox-watchdog outlets verify ${host}.`
+  return `${host} will not be power-cycled automatically through this outlet until the conflict is resolved. Correct ${setting}, rename the outlet on the device, or run \`proxmox-watchdog outlets verify ${host}\`.`
 }
 
 /**

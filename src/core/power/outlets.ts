@@ -211,7 +211,7 @@ export function checkIdentity(
     if (draft.state.liveDevices[device]?.identityOk !== false) {
       draft.report(
         'identity-mismatch',
-        `${device} identifies itself as ${identity.deviceId} (${identity.model}), but ${pin.deviceId} (${pin.model}) was pinned. Its outlets will not be switched. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
+        `${device} identifies itself as ${identity.deviceId} (${identity.model}), but ${pin.deviceId} (${pin.model}) was pinned. Its outlets will not be switched. If it was replaced, run \`proxmox-watchdog devices accept ${device}\`.`,
         { device },
       )
     }
@@ -282,7 +282,7 @@ export function markMappingSuspect(draft: Draft, host: string, sentence: string,
   })
   draft.report(
     'mapping-suspect',
-    `${sentence} ${host} will not be power-cycled until its outlet mapping is verified: proxmox-watchdog outlets verify ${host}.`,
+    `${sentence} ${host} will not be power-cycled until its outlet mapping is verified: \`proxmox-watchdog outlets verify ${host}\`.`,
     { host },
   )
 }

@@ -1,23 +1,6 @@
 import { expect, test } from 'vitest'
-import {
-  formatPastSummary,
-  mergeGuestDescriptions,
-  stripClusterName,
-  stripTitlePrefix,
-  wrapCommandsInBackticks,
-} from './format.ts'
+import { formatPastSummary, mergeGuestDescriptions, stripClusterName, stripTitlePrefix } from './format.ts'
 import type { ProblemAlert } from './types.ts'
-
-test.each([
-  'Once storage nas works, run `qm resume 103`. Look at the journal.',
-  'When the host is fixed, run `proxmox-watchdog lockout clear pve3.lan`.',
-  'Run `pvesm status` on the node to see the error.',
-  'Run `smartctl -H /dev/sda` on the node to see why.',
-  'Run `proxmox-watchdog proxmox check`, and look at the node.',
-  'Backup job daily has not run on pve1.',
-])('commands are set off from the prose: %s', (text) => {
-  expect(wrapCommandsInBackticks(text.replaceAll('`', ''))).toBe(text)
-})
 
 const alert = (fields: Partial<ProblemAlert>): ProblemAlert => ({
   ...{ fingerprint: '', labels: {}, severity: 'warning', status: 'resolved', startsMs: 0 },

@@ -36,16 +36,6 @@ export function stripClusterName(text: string, cluster: string): string {
   return text.replace(/ in cluster ([\w.-]*\w)/g, (match, name) => (name === cluster ? '' : match))
 }
 
-const PROGRAM_PATTERN =
-  /proxmox-watchdog|qm|pct|pve[a-z]+|ha-manager|corosync-cfgtool|ceph|zpool|(?:system|journal|smart)ctl/
-const ARGUMENT_PATTERN = /(?!(?:to|or|and|for|before|on (?:the|these|a|each))\b)[\w/:.=-]*\w/
-const COMMAND_PATTERN = new RegExp(`(?<=\\b[Rr]un )(?:${PROGRAM_PATTERN.source})(?: ${ARGUMENT_PATTERN.source})+`, 'g')
-
-/** Adds backticks around the command in advice such as `run qm resume 103`. */
-export function wrapCommandsInBackticks(text: string): string {
-  return text.replace(COMMAND_PATTERN, '`$&`')
-}
-
 const PAST_SUMMARIES: Readonly<Partial<Record<BuiltInAlertName, (alert: ProblemAlert) => string>>> = {
   PveGuestDown: ({ labels, guestTitle = labels.guest }) => `${guestTitle} was down`,
   PveGuestStuck: ({ labels, guestTitle = labels.guest }) => `${guestTitle} showed no sign of life`,

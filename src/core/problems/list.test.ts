@@ -164,7 +164,7 @@ test('the summary of an outage gives the cause that why has found for its reboot
       [],
     )
   expect(ending().title).toBe('pve1 is back after 14 min')
-  expect(ending().lines).toContain('Likely cause: Its kernel panicked. For details, run proxmox-watchdog why pve1.')
+  expect(ending().lines).toContain('Likely cause: Its kernel panicked. For details, run `proxmox-watchdog why pve1`.')
   expect(ending(ago(HOUR)).lines.join()).not.toContain('panicked')
 })
 

@@ -29,7 +29,7 @@ export function announceCut(draft: Draft, host: HostPolicy): void {
   const delay = formatDurationText(Math.round(remainingMs / MINUTE_MS) * MINUTE_MS)
   draft.report(
     'cut-announced',
-    `${name} has not come back from its reboot, and will be power-cycled in about ${delay}. If you are working on it, run proxmox-watchdog maintenance ${name} --for 2h.`,
+    `${name} has not come back from its reboot, and will be power-cycled in about ${delay}. If you are working on it, run \`proxmox-watchdog maintenance ${name} --for 2h\`.`,
     { host: name },
   )
 }

@@ -106,7 +106,7 @@ export const RISK_CATALOG = {
       severity: 'info',
       title: 'A VM’s watchdog could not be checked',
       impact: 'Only the guest agent can show whether a VM’s watchdog device is being fed.',
-      remedy: 'Run proxmox-watchdog guests watchdog status GUEST to see why.',
+      remedy: 'Run `proxmox-watchdog guests watchdog status GUEST` to see why.',
     },
     'ha-unrecoverable': {
       severity: 'warning',
@@ -119,20 +119,21 @@ export const RISK_CATALOG = {
       title: 'HA may fail to restart a guest',
       impact:
         'Whether the guest starts depends on the node that HA chooses, or on something that the watchdog cannot see.',
-      remedy: 'Run proxmox-watchdog what-if for details. A strict HA rule keeps a guest on the nodes that can run it.',
+      remedy:
+        'Run `proxmox-watchdog what-if` for details. A strict HA rule keeps a guest on the nodes that can run it.',
     },
     'ha-disarmed': {
       severity: 'warning',
       title: 'HA is disarmed',
       impact: 'While HA is disarmed, it will not recover guests if a node fails.',
-      remedy: 'When maintenance is finished, run proxmox-watchdog node-watchdog arm NODE.',
+      remedy: 'When maintenance is finished, run `proxmox-watchdog node-watchdog arm NODE`.',
     },
     'rearm-overdue': {
       severity: 'critical',
       title: 'HA should have been re-armed by now',
       impact: 'Until HA is re-armed, it will not recover guests if a node fails.',
       remedy:
-        'The watchdog will keep retrying. See proxmox-watchdog proxmox check, or run ha-manager crm-command arm-ha on a node.',
+        'The watchdog will keep retrying. See `proxmox-watchdog proxmox check`, or run `ha-manager crm-command arm-ha` on a node.',
     },
   },
   /** The power failure plan would not shut everything down as intended. */
@@ -149,7 +150,7 @@ export const RISK_CATALOG = {
       severity: 'critical',
       title: 'The power failure plan would cause running nodes to reset',
       impact: 'The nodes that should keep running would reset themselves in the middle of a power failure.',
-      remedy: 'Allow the watchdog to disarm HA. Run proxmox-watchdog proxmox check to see what is missing.',
+      remedy: 'Allow the watchdog to disarm HA. Run `proxmox-watchdog proxmox check` to see what is missing.',
     },
     'no-access': { severity: 'critical', command: 'proxmox role' },
     'no-way-down': {
@@ -285,7 +286,7 @@ export const RISK_CATALOG = {
       severity: 'info',
       title: 'A node’s watchdog could not be checked',
       impact: 'Without the journal or SSH, the audit cannot check what would reset the node.',
-      remedy: 'Grant Sys.Syslog on /nodes (see proxmox-watchdog proxmox check), and configure `ssh` under `proxmox`.',
+      remedy: 'Grant Sys.Syslog on /nodes (see `proxmox-watchdog proxmox check`), and configure `ssh` under `proxmox`.',
     },
   },
   /** An alert would not reach the owner. */
@@ -349,13 +350,13 @@ export const RISK_CATALOG = {
       severity: 'warning',
       title: 'Notifications have not been tested recently',
       impact: 'A channel that has not been tested recently may have stopped working.',
-      remedy: 'Run proxmox-watchdog alerts drill to test every channel.',
+      remedy: 'Run `proxmox-watchdog alerts drill` to test every channel.',
     },
     'drill-failed': {
       severity: 'critical',
       title: 'The last notification drill failed',
       impact: 'Real alerts may also fail to be delivered.',
-      remedy: 'Run proxmox-watchdog alerts drill to test every channel.',
+      remedy: 'Run `proxmox-watchdog alerts drill` to test every channel.',
     },
   },
   /** The watchdog could not query or change a cluster. */
@@ -364,7 +365,7 @@ export const RISK_CATALOG = {
       severity: 'warning',
       title: 'The cluster could not be queried',
       impact: 'The watchdog postpones power cycles until it can query the cluster state.',
-      remedy: 'Run proxmox-watchdog proxmox check to see which endpoint is failing and why.',
+      remedy: 'Run `proxmox-watchdog proxmox check` to see which endpoint is failing and why.',
     },
     'no-endpoint': {
       severity: 'warning',
@@ -396,7 +397,7 @@ export const RISK_CATALOG = {
       severity: 'warning',
       title: 'Certificate verification is disabled',
       impact: 'The API token could be sent to a server that impersonates the node.',
-      remedy: 'Pin the fingerprint shown by proxmox-watchdog proxmox check.',
+      remedy: 'Pin the fingerprint shown by `proxmox-watchdog proxmox check`.',
     },
     'token-too-strong': {
       severity: 'warning',

@@ -56,7 +56,7 @@ export function formatRiskCommand(command: string, { lacksSudo }: Risk): string 
 
 export function describeRemedy(risk: Risk): string {
   const { remedy, command } = risk
-  return [remedy, command && `Run ${formatRiskCommand(command, risk)}.`].filter(Boolean).join(' ')
+  return [remedy, command && `Run \`${formatRiskCommand(command, risk)}\`.`].filter(Boolean).join(' ')
 }
 
 export function describeRisk(risk: Risk): string {

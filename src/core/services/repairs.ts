@@ -77,7 +77,7 @@ function recordResult(draft: Draft, actionId: string, result: ActionResult): voi
   save(draft, { ...repair, attempt: finishActionAttempt(draft, repair.attempt, result, () => pauseMs) })
   const host = nodeToHostName(draft.state, cluster, node)
   if (result.outcome === 'done') {
-    const sentence = `${service} had failed on ${node}, and the watchdog has started it. To see why it failed, run journalctl -u ${service} on the node.`
+    const sentence = `${service} had failed on ${node}, and the watchdog has started it. To see why it failed, run \`journalctl -u ${service}\` on the node.`
     draft.report('service-started', sentence, { host })
   } else {
     draft.report('service-start-failed', `The start of ${service} on ${node} did not complete. ${result.sentence}`, {

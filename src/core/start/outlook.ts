@@ -139,7 +139,7 @@ function describeIgnoredOutlet(host: string): RestartMethod {
   return {
     kind: 'nothing',
     sentence: `${host} stayed off when its outlet was last cycled after a shutdown.`,
-    remedy: `Set its firmware to "Power On" after AC loss. To check that, shut it down and run proxmox-watchdog outlets cycle ${host}.`,
+    remedy: `Set its firmware to "Power On" after AC loss. To check that, shut it down and run \`proxmox-watchdog outlets cycle ${host}\`.`,
   }
 }
 

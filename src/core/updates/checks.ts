@@ -104,7 +104,7 @@ function quorumBlockers(state: State, { clusterState, node: { node } }: HostCont
   }
   if (margin.qdevice !== 'none' && margin.qdevice !== 'connected' && !hasStoppedQdevice(state, clusterState)) {
     const scopeSuffix = margin.withQdevice === undefined ? '' : ' on every node'
-    return [{ code: 'qdevice', sentence: `The QDevice is not voting${scopeSuffix}; check pvecm status.` }]
+    return [{ code: 'qdevice', sentence: `The QDevice is not voting${scopeSuffix}; check \`pvecm status\`.` }]
   }
   if (margin.isQuorumCritical[node] === true) {
     const lasting = margin.missingVotes === 0

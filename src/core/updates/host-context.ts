@@ -42,7 +42,7 @@ export function buildHostContext(
   const clusterState = observation.clusterStates[cluster]
   const hostObservation = observation.hosts[host]
   if (clusterState === undefined || hostObservation === undefined) {
-    const sentence = `No node with quorum is responding in cluster ${cluster}. Run proxmox-watchdog cluster to see why.`
+    const sentence = `No node with quorum is responding in cluster ${cluster}. Run \`proxmox-watchdog cluster\` to see why.`
     return { ok: false, code: 'cluster-unknown', sentence }
   }
   const node = clusterState.nodes.find((candidate) => candidate.host === host)

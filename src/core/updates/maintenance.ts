@@ -191,7 +191,7 @@ function judgeShutdown(editor: UpdateRunEditor, observation: UpdateObservation):
   const isFencingArmed = survivor !== undefined && clusterState.ha.nodesHoldingWatchdog.length > 0
   if (editor.run.drain !== 'drained' || !isDrained(editor, context) || isFencingArmed) {
     const reason = running === '' ? 'HA is not prepared for it' : `It runs ${running}`
-    return refuse(`${reason}. To drain it again, run proxmox-watchdog maintenance ${host} --drain.`)
+    return refuse(`${reason}. To drain it again, run \`proxmox-watchdog maintenance ${host} --drain\`.`)
   }
   const blockers = [
     ...clusterBlockers(state, context, now),

@@ -69,7 +69,7 @@ export function createUpdateRun(
     const runLabel = activeRun.kind === 'update' ? 'An update' : `A ${getRunDisplayName(activeRun)}`
     return failure(
       'update-in-progress',
-      `${runLabel} is already in progress. Run proxmox-watchdog updates status for details.`,
+      `${runLabel} is already in progress. Run \`proxmox-watchdog updates status\` for details.`,
     )
   }
   const { only = policy.hosts, securityOnly = policy.securityOnly } = options

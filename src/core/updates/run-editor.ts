@@ -317,7 +317,7 @@ export function stopRun(draft: Draft, run: UpdateRun, code: string, reason: stri
 function formatQuorumAdvice(update: HostUpdate | undefined): string {
   const survivor = update?.step === 'booting' ? update.survivor : undefined
   if (survivor === undefined) return ''
-  return ` Without ${update?.host}, ${survivor} has no quorum: its guests keep running, but none can start. If ${update?.host} does not return, first make sure that it is powered off, and only then run "pvecm expected 1" on ${survivor}.`
+  return ` Without ${update?.host}, ${survivor} has no quorum: its guests keep running, but none can start. If ${update?.host} does not return, first make sure that it is powered off, and only then run \`pvecm expected 1\` on ${survivor}.`
 }
 
 /** The fields that tell actions apart. Others, such as deadlines and the boot ID, may differ between attempts. */

@@ -170,7 +170,7 @@ function findHaObstacle({ powerSites }: State, hosts: ReadonlySet<string>): Fail
   if (site === undefined) return undefined
   return cannotStayUp(
     `HA in cluster ${site.cluster} cannot be disarmed`,
-    'Run proxmox-watchdog proxmox role to print the commands that grant access.',
+    'Run `proxmox-watchdog proxmox role` to print the commands that grant access.',
   )
 }
 

@@ -75,7 +75,7 @@ export function reportUnsavedPlan(edit: OutageEditor): void {
       ...(ha.services.length === 0 && edit.cluster(cluster).haMethod === undefined
         ? []
         : [`check that HA in cluster ${cluster} is armed and ignores no resource`]),
-      ...(ceph ? [`run ceph osd unset noout in cluster ${cluster}`] : []),
+      ...(ceph ? [`run \`ceph osd unset noout\` in cluster ${cluster}`] : []),
     ]),
   ]
   edit.report(

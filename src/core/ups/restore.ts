@@ -320,7 +320,7 @@ function reportStalledRestore(edit: OutageEditor, missing: readonly HostProgress
   const advice =
     cycled.length === 0
       ? 'Check this in Proxmox, and start by hand what is still down. The watchdog will keep trying.'
-      : `The watchdog will keep trying, and may power-cycle ${formatList(cycled)}. Check this in Proxmox, and run proxmox-watchdog pause before you start a host by hand.`
+      : `The watchdog will keep trying, and may power-cycle ${formatList(cycled)}. Check this in Proxmox, and run \`proxmox-watchdog pause\` before you start a host by hand.`
   edit.report(
     'power-return-stuck',
     `The site has not fully recovered: ${stuck.length === 0 ? 'replication has not caught up' : formatList(stuck.slice(0, 8))}. ${advice}`,

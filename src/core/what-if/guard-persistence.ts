@@ -86,11 +86,11 @@ const PERSISTENCE: Readonly<
   'ha-transition': (state, { cluster }) =>
     getClusterFeeds(state).peers[cluster]?.isHaStuck === true
       ? {
-          ...lasting('Run ha-manager status on a node, and proxmox-watchdog proxmox check.'),
+          ...lasting('Run `ha-manager status` on a node, and `proxmox-watchdog proxmox check`.'),
           reason: 'the status of HA cannot be read, or HA cannot finish recovering a guest',
         }
       : BRIEF,
-  'split-brain-risk': lasting('Check the cluster network, and run pvecm status on each node.'),
+  'split-brain-risk': lasting('Check the cluster network, and run `pvecm status` on each node.'),
   'storage-hold': lasting('Repair the storage, or disable it if it is no longer used.'),
   alone: (state) =>
     getRoundState(state).pair?.policy.whenAlone === 'hold'
@@ -109,11 +109,11 @@ const PERSISTENCE: Readonly<
     }
   },
   'power-device-unreachable': lastingWithOwnAlert('Check the power device and its network.'),
-  'identity-mismatch': lastingWithOwnAlert('If the device was replaced, run proxmox-watchdog devices accept.'),
+  'identity-mismatch': lastingWithOwnAlert('If the device was replaced, run `proxmox-watchdog devices accept`.'),
   'outlet-missing': ({ policy }) =>
     lastingWithOwnAlert(`Correct its outlet in ${describeHostsSource(policy.variables)}.`),
-  'outlet-name-mismatch': lastingWithOwnAlert('Check the cabling, and run proxmox-watchdog outlets verify.'),
-  'mapping-suspect': lastingWithOwnAlert('Check the cabling, and run proxmox-watchdog outlets verify.'),
+  'outlet-name-mismatch': lastingWithOwnAlert('Check the cabling, and run `proxmox-watchdog outlets verify`.'),
+  'mapping-suspect': lastingWithOwnAlert('Check the cabling, and run `proxmox-watchdog outlets verify`.'),
   'evidence-missing': lastingWithOwnAlert('Repair or remove the probe that is not working.'),
   'store-unavailable': lastingWithOwnAlert('Check the watchdog’s disk.'),
   'not-leader': lastingWithOwnAlert('Check that the instances can use etcd.'),

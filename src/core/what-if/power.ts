@@ -285,7 +285,7 @@ function describePowerCycle(
   if (outcome === 'already-down') {
     return buildLine(
       'warning',
-      `${host.name} is already down. Run proxmox-watchdog explain ${host.name}.`,
+      `${host.name} is already down. Run \`proxmox-watchdog explain ${host.name}\`.`,
       'already down',
     )
   }

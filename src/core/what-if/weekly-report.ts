@@ -181,7 +181,7 @@ export function toMessageLines(report: WeeklyReport, told: ToldRisks = {}): read
   const omittedCount = report.attention.length - listed.length
   return [
     ...listed.map(({ text }) => `- ${text}`),
-    ...(omittedCount > 0 ? [`- ${omittedCount} more: run proxmox-watchdog report.`] : []),
+    ...(omittedCount > 0 ? [`- ${omittedCount} more: run \`proxmox-watchdog report\`.`] : []),
     ...report.summary,
   ]
 }
@@ -222,7 +222,7 @@ function toReminder(risk: Risk): Reminder {
     text,
   })
   const [mainClause = ''] = risk.sentence.split(/\. |, (?:because|so) /)
-  const reminder = `Unchanged: ${stripFinalPeriod(mainClause)}. To accept it, run proxmox-watchdog alerts ignore ${id}.`
+  const reminder = `Unchanged: ${stripFinalPeriod(mainClause)}. To accept it, run \`proxmox-watchdog alerts ignore ${id}\`.`
   return { fingerprint, sentence: describeRisk(risk), reminder }
 }
 
@@ -257,7 +257,7 @@ function listAuditConcerns({ auditedRisks = [], risks }: WeeklyReportInput): Con
   const { length } = groupRisks(auditedRisks).filter(
     (risk) => risk.severity !== 'info' && !risk.isAccepted && !listedIds.has(getRiskId(risk)),
   )
-  const sentence = `The last audit found ${formatCount(length, 'more risk')}. To check again, run proxmox-watchdog audit.`
+  const sentence = `The last audit found ${formatCount(length, 'more risk')}. To check again, run \`proxmox-watchdog audit\`.`
   return length === 0 ? [] : [{ severity: 'warning', sentence }]
 }
 

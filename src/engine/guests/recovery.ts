@@ -345,7 +345,7 @@ export class GuestRecovery {
     const result = await this.#deps.runAction(toPurpose(this.#tracks.getState(guest.id)), guest, { do: 'resume-vm' })
     if (result.outcome === 'done' || this.#failedResumes.has(guest.id)) return
     this.#failedResumes.add(guest.id)
-    const sentence = `${formatGuestWithNode(guest)} was reset, but could not be resumed. ${result.sentence} If it stays frozen, run qm resume ${guest.vmid}.`
+    const sentence = `${formatGuestWithNode(guest)} was reset, but could not be resumed. ${result.sentence} If it stays frozen, run \`qm resume ${guest.vmid}\`.`
     this.#tracks.report(guest, { code: 'guest-recovery-failed', sentence })
   }
 

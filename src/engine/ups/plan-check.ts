@@ -141,7 +141,7 @@ function checkHa({ cluster, ha }: PowerPlanCluster): PlanCheckResult[] {
     ...(ha.way === 'ignore' ? listReleaseBlockers(ha) : []).map(({ sid, node }) =>
       hintResult(
         cluster,
-        `${sid} is in the HA state error and cannot be ignored, so ${node} will need quorum for as long as it runs. To save battery, clear the error with ha-manager set ${sid} --state disabled.`,
+        `${sid} is in the HA state error and cannot be ignored, so ${node} will need quorum for as long as it runs. To save battery, clear the error with \`ha-manager set ${sid} --state disabled\`.`,
       ),
     ),
   ]

@@ -73,7 +73,7 @@ async function bundleFromSource(): Promise<Bundle> {
     const reason =
       termination.kind === 'not-started' ? termination.sentence : timedOut ? 'Bundling timed out.' : stderr.trim()
     throw new Error(
-      `The web page could not be bundled. Run npm ci in the Git checkout, then reload the page. ${reason}`,
+      `The web page could not be bundled. Run \`npm ci\` in the Git checkout, then reload the page. ${reason}`,
     )
   }
   const encodedFiles: [path: string, base64: string][] = JSON.parse(stdout)

@@ -11,7 +11,7 @@ import { indexGuestsById } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { stripFinalPeriod } from '../../core/format.ts'
 import type { AdvisedOrder } from '../../core/guards/advice.ts'
-import { stripTitlePrefix, wrapCommandsInBackticks } from '../../core/problems/format.ts'
+import { stripTitlePrefix } from '../../core/problems/format.ts'
 import { isIntendedStop } from '../../core/problems/grouping/causes.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
@@ -37,7 +37,7 @@ export function buildProblemRows(
     // Ignoring applies to one subject. If several have this alert, each is ignored on the problem's own screen.
     const isShared = alerts.some((row) => row !== alert && row.name === alert?.name && problem.alerts.includes(row.id))
     const withoutTitle = (text: string | undefined) =>
-      text && wrapCommandsInBackticks(rewordForPage(stripTitlePrefix(text, stripFinalPeriod(title))))
+      text && rewordForPage(stripTitlePrefix(text, stripFinalPeriod(title)))
     const { text, order } = problem.advice ?? {}
     const action = order === undefined ? problem.action : `${text} use the “${BUTTON_LABELS[order.kind]}” button.`
     return {

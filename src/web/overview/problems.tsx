@@ -164,7 +164,7 @@ function Consequences({ consequences }: { consequences: ProblemRow['consequences
     <ul class="consequences" aria-label="Consequences">
       {consequences.map(({ sentence, tone }) => (
         <li key={sentence} class={tone}>
-          {sentence}
+          <InlineText text={sentence} />
         </li>
       ))}
     </ul>

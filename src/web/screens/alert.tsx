@@ -52,7 +52,7 @@ export function AlertDetails({ id, overview }: { id: number; overview: Overview 
             entries={value.timeline.map(({ at, kind, sentence }) => ({
               at,
               tone: TIMELINE_KIND_TONES[kind] ?? 'unknown',
-              text: sentence,
+              text: <InlineText text={sentence} />,
             }))}
           />
           <h3>Labels</h3>

@@ -1,7 +1,6 @@
 import { useState } from 'preact/hooks'
 import { type Overview, PAGE_PATHS, type ProblemReport } from '../../api/page.ts'
 import { formatClockTime } from '../../api/text/format.ts'
-import { wrapCommandsInBackticks } from '../../core/problems/format.ts'
 import { encodedPath, toRelativeUrl } from '../data/api-client.ts'
 import { formatApproximateAge, isStale } from '../data/live.ts'
 import { session } from '../data/session.ts'
@@ -9,7 +8,7 @@ import { Headline } from '../frame/headline.tsx'
 import { SubjectLink } from '../overview/problems.tsx'
 import { Card } from '../parts/card.tsx'
 import { FetchedContent, useFetch } from '../parts/fetch.tsx'
-import { SentenceList } from '../parts/text.tsx'
+import { InlineText, SentenceList } from '../parts/text.tsx'
 import { SentenceTimeline, stripProbeDetails } from '../parts/timeline.tsx'
 import { Badge, SEVERITY_TONE } from '../parts/tone.tsx'
 import { AlertDetails } from './alert.tsx'
@@ -77,7 +76,7 @@ function ProblemHeadline({ id, report, overview }: { id: number; report: Problem
       >
         {(lines.length > 0 || link) && (
           <div class="problem">
-            <SentenceList sentences={lines.map(wrapCommandsInBackticks)} />
+            <SentenceList sentences={lines} />
             <div class="row actions">{link && <SubjectLink {...link} />}</div>
           </div>
         )}
@@ -97,7 +96,7 @@ function ActionBasis({ timeline }: Pick<ProblemReport, 'timeline'>) {
           <li key={at + sentence}>
             <details open={index === 0}>
               <summary>
-                {formatClockTime(at)} {sentence}
+                {formatClockTime(at)} <InlineText text={sentence} />
               </summary>
               <div class="dim">
                 <SentenceList sentences={basis} />

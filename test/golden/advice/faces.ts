@@ -2,7 +2,6 @@ import { applyUpdate, PAGE_PATHS } from '../../../src/api/page.ts'
 import { describeAlertDetails } from '../../../src/api/text/alerts.ts'
 import { rewordForPage } from '../../../src/api/text/on-page.ts'
 import type { Message, MessageAlert } from '../../../src/core/alerts/message.ts'
-import { wrapCommandsInBackticks } from '../../../src/core/problems/format.ts'
 import { createSocketApp } from '../../../src/http/apps.ts'
 import { createBaseApp } from '../../../src/http/base-app.ts'
 import { addPageApi } from '../../../src/http/page/routes.ts'
@@ -20,7 +19,7 @@ const VISITOR = { callerName: 'web:anna', mayRead: true, mayAct: true, canReadRe
 /** Repeats what the screens in src/web do to the texts that they get. */
 function showInBrowser(report, alertReports, findings): Reading[] {
   return [
-    ['problem screen', report.lines.map(wrapCommandsInBackticks).join(LINE_BREAK)],
+    ['problem screen', report.lines.join(LINE_BREAK)],
     ...alertReports.map((each) => ['alert screen', describeAlertDetails(each).map(rewordForPage).join(LINE_BREAK)]),
     ...findings.map((each) => ['checks', `${each.sentence} ${each.suppressedBy ?? rewordForPage(each.firstStep)}`]),
   ]

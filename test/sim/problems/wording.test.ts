@@ -57,7 +57,7 @@ test('the action of a blocked recovery follows the guard that blocks it now', as
   hang(site, 'pve3')
   await logs('recovery-held')
   await wait(0.5)
-  expect(problems()[0]?.action).toMatch(/run proxmox-watchdog resume pve3\.$/)
+  expect(problems()[0]?.action).toMatch(/run `proxmox-watchdog resume pve3`\.$/)
   site.act({ kind: 'hold-power-button', host: 'pve3' })
   await waitFor(() => /press its power button/.test(problems()[0]?.action ?? ''))
 })

@@ -76,7 +76,7 @@ export const twoNodeStories: Stories = {
     night.inside('pve1').newKernelHangs = true
     night
       .order('run')
-      .stops('reboot-hung', /make sure that it is powered off, and only then run "pvecm expected 1" on pve2/)
+      .stops('reboot-hung', /make sure that it is powered off, and only then run `pvecm expected 1` on pve2/)
     expect(night.proxmox.node('pve2')).toMatchObject({ quorate: false, running: true })
     expect(bootsOf(night)[1]).toBe(0)
     expect(night.order('abort', { force: true }).run.ended?.sentence).toContain('HA is disarmed')

@@ -145,16 +145,16 @@ test('the message about a site with many problems stays short, and says how many
     const firing = Array.from({ length: 100 }, (_, index) => alert(`${index} ${'word '.repeat(words)}`))
     return toMessageLines(build({ firing })).join('\n')
   }
-  expect(write(5)).toContain('- 96 more: run proxmox-watchdog report.')
-  expect(write(100)).toContain('- 99 more: run proxmox-watchdog report.')
+  expect(write(5)).toContain('- 96 more: run `proxmox-watchdog report`.')
+  expect(write(100)).toContain('- 99 more: run `proxmox-watchdog report`.')
   expect(write(100).length).toBeLessThan(1_000)
 })
 
 const SENTENCE = 'If pve1 fails, no alert can leave, because every channel needs guest opnsense (110) on pve1.'
 const noPath = (details: object = {}) => createRisk('no-alert-path', SENTENCE, { subjects: ['pve1'], ...details })
-const IN_FULL = `- ${SENTENCE} ${noPath().remedy} Run sudo proxmox-watchdog setup notifications.`
+const IN_FULL = `- ${SENTENCE} ${noPath().remedy} Run \`sudo proxmox-watchdog setup notifications\`.`
 const IN_SHORT =
-  '- Unchanged: If pve1 fails, no alert can leave. To accept it, run proxmox-watchdog alerts ignore no-alert-path.'
+  '- Unchanged: If pve1 fails, no alert can leave. To accept it, run `proxmox-watchdog alerts ignore no-alert-path`.'
 
 /** Sends one report for each entry, and returns the first line of each message. */
 function sendWeeks(...weeks: Parameters<typeof build>[0][]) {

@@ -43,7 +43,7 @@ export class GuestAgent {
     const error = /Agent error: (.*)/.exec(sentence)?.[1]
     if (error !== undefined) return failure('agent-error', `The guest agent returned an error: ${error}`)
     if (sentence.includes('No QEMU guest agent configured')) {
-      return failure('agent-missing', `The VM has no guest agent: install one and run qm set ${vmid} --agent 1.`)
+      return failure('agent-missing', `The VM has no guest agent: install one and run \`qm set ${vmid} --agent 1\`.`)
     }
     const noReply = sentence.includes('QEMU guest agent is not running')
     return noReply ? failure('agent-no-reply', 'The guest agent is not responding.') : outcome

@@ -14,7 +14,7 @@ export function explainAptFailure(node: string, lines: readonly string[]): strin
   const dpkgErrors = [...log.matchAll(/^dpkg: error processing (?:package |archive \S*\/(?:\d+-)?)([^\s_]+)/gm)]
   if (dpkgErrors.length > 0) {
     const names = formatShortList([...new Set(dpkgErrors.map(([, name = '']) => name))])
-    return `dpkg could not install ${names} on ${node}. Run 'apt-get --fix-broken install' there and fix what it reports.`
+    return `dpkg could not install ${names} on ${node}. Run \`apt-get --fix-broken install\` there and fix what it reports.`
   }
   const denyingHost = find(/^E: Failed to fetch \w+:\/\/([^/:\s]+)\S* 40[13]\b/m)
   if (denyingHost === 'enterprise.proxmox.com') {
@@ -27,12 +27,12 @@ export function explainAptFailure(node: string, lines: readonly string[]): strin
   const mirror = find(/^E: Failed to fetch \w+:\/\/([^/\s]+).*(?:Connection failed|timed out|(?:not|to) connect)/m)
   if (mirror) return `${node} cannot reach the mirror ${mirror}. Try again later or choose another mirror.`
   if (/^E: deadline passed/m.test(log)) {
-    return `A download on ${node} did not finish in time: a mirror is unresponsive or too slow. Run 'apt-get update' there to find out which one.`
+    return `A download on ${node} did not finish in time: a mirror is unresponsive or too slow. Run \`apt-get update\` there to find out which one.`
   }
   if (/^E: Could not get lock/m.test(log))
     return `Another apt or dpkg process is running on ${node}. Wait for it to finish.`
   const error = find(/^E: (.{1,300})/m)?.replace(/\.$/, '') ?? 'no reason given'
-  return `apt-get failed on ${node}: ${error}. Run 'apt-get update && apt-get -s dist-upgrade' there for details.`
+  return `apt-get failed on ${node}: ${error}. Run \`apt-get update && apt-get -s dist-upgrade\` there for details.`
 }
 
 /**

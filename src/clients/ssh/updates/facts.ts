@@ -129,7 +129,7 @@ function parseUpgradeStatus(node: string, report: ScriptReport): UpgradeUnitStat
       return { state, sentence: explainUnsafeUpgrade(node, report) ?? explainAptFailure(node, report.all('log')) + log }
     }
     default: {
-      const sentence = `The upgrade on ${node} was interrupted: the host restarted or the systemd unit was stopped. Run 'dpkg --configure -a' there.`
+      const sentence = `The upgrade on ${node} was interrupted: the host restarted or the systemd unit was stopped. Run \`dpkg --configure -a\` there.`
       return { state: 'failed', sentence }
     }
   }

@@ -27,7 +27,7 @@ export function findDiskSpaceProblems(
     const freeMb = Math.floor((Number(rows[0]?.[1]) * 1024) / 1e6)
     const requiredMb = Math.ceil(rows.reduce((sum, [folder = '']) => sum + (neededMb[folder] ?? 0), MIN_FREE_MB))
     if (freeMb >= requiredMb) return []
-    const sentence = `${node} has ${freeMb} MB free on ${mount} and needs ${requiredMb} MB. Free some space, for example with 'apt-get clean' or 'apt-get autoremove'.`
+    const sentence = `${node} has ${freeMb} MB free on ${mount} and needs ${requiredMb} MB. Free some space, for example with \`apt-get clean\` or \`apt-get autoremove\`.`
     return [{ code: 'disk-full', blocks: 'upgrade', sentence }]
   })
 }
@@ -47,7 +47,7 @@ const HOST_PROBLEM_RULES: readonly HostProblemRule[] = [
     blocks: 'upgrade',
     explain: (node, report) =>
       report.has('unfinished') &&
-      `The installation of ${formatShortList(report.all('unfinished'))} on ${node} is incomplete. Run 'dpkg --configure -a' there and fix what it reports.`,
+      `The installation of ${formatShortList(report.all('unfinished'))} on ${node} is incomplete. Run \`dpkg --configure -a\` there and fix what it reports.`,
   },
   {
     code: 'unattended-upgrades',
@@ -61,14 +61,14 @@ const HOST_PROBLEM_RULES: readonly HostProblemRule[] = [
     blocks: 'upgrade',
     explain: (node, report) =>
       (systemdUnitState(report, 'proxlb').active || systemdUnitState(report, 'proxlb').enabled) &&
-      `ProxLB on ${node} would move guests back to a drained host. Run 'systemctl disable --now proxlb' there, and enable it again after the update.`,
+      `ProxLB on ${node} would move guests back to a drained host. Run \`systemctl disable --now proxlb\` there, and enable it again after the update.`,
   },
   {
     code: 'no-initrd',
     blocks: 'reboot',
     explain: (node, report) =>
       report.has('no-initrd') &&
-      `Kernel ${report.get('next')} on ${node} has no initramfs. Run 'update-initramfs -c -k ${report.get('next')}' there.`,
+      `Kernel ${report.get('next')} on ${node} has no initramfs. Run \`update-initramfs -c -k ${report.get('next')}\` there.`,
   },
   { code: 'dkms', blocks: 'reboot', explain: explainDkmsProblem },
   { code: 'networking', blocks: 'reboot', explain: explainNetworkingProblem },
@@ -108,17 +108,17 @@ function explainDkmsProblem(node: string, report: ScriptReport): string | false 
   )
   return (
     missing.length > 0 &&
-    `DKMS has not built ${formatShortList(missing)} for kernel ${next} on ${node}. Install that kernel's headers and run 'dkms autoinstall -k ${next}'.`
+    `DKMS has not built ${formatShortList(missing)} for kernel ${next} on ${node}. Install that kernel's headers and run \`dkms autoinstall -k ${next}\`.`
   )
 }
 
 function explainNetworkingProblem(node: string, report: ScriptReport): string | false {
-  if (!report.has('unit')) return `systemd on ${node} is not responding. Check 'systemctl status' there.`
+  if (!report.has('unit')) return `systemd on ${node} is not responding. Check \`systemctl status\` there.`
   if (!systemdUnitState(report, 'networking').enabled) {
     const isReplaced = ['systemd-networkd', 'NetworkManager'].some((name) => systemdUnitState(report, name).enabled)
     return (
       (systemdUnitState(report, 'networking').active || !isReplaced) &&
-      `${node} would boot without networking: networking.service is not enabled. Run 'systemctl enable networking' there.`
+      `${node} would boot without networking: networking.service is not enabled. Run \`systemctl enable networking\` there.`
     )
   }
   if (report.has('no-interfaces')) {

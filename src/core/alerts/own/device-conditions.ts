@@ -47,7 +47,7 @@ export const DEVICE_ALERTS = {
     isPrecaution: ({ hosts }, host) => hosts[host]?.mappingSuspect?.isFromMeters === true,
     summary: (_context, host) => `${host} may be mapped to the wrong outlet`,
     describe: (context, host) =>
-      `${getHostState(context, host).record?.mappingSuspect?.sentence ?? ''} ${host} will not be power-cycled until you run proxmox-watchdog outlets verify ${host}.`.trim(),
+      `${getHostState(context, host).record?.mappingSuspect?.sentence ?? ''} ${host} will not be power-cycled until you run \`proxmox-watchdog outlets verify ${host}\`.`.trim(),
     describeResolution: (_context, host) => `The outlet configured for ${host} is no longer flagged as possibly wrong.`,
   },
   OutletNameMismatch: {
@@ -245,7 +245,7 @@ export const DEVICE_ALERTS = {
     ),
     summary: (_context, device) => `The identity of the power device ${device} has changed`,
     describe: (context, device) =>
-      `The device no longer identifies itself as ${context.state.pins[device]?.deviceId ?? 'the expected device'}, so its outlets will not be switched. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
+      `The device no longer identifies itself as ${context.state.pins[device]?.deviceId ?? 'the expected device'}, so its outlets will not be switched. If it was replaced, run \`proxmox-watchdog devices accept ${device}\`.`,
     describeResolution: (_context, device) => `The identity of ${device} now matches its saved identity.`,
   },
 } satisfies Record<string, OwnAlert>

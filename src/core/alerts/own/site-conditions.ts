@@ -72,7 +72,7 @@ export const SITE_ALERTS = {
     evaluate: ({ state }) => (getMeta(state).forcedDryRun === undefined ? 'over' : 'holds'),
     summary: () => 'Automatic switching is suspended until an operator resumes it',
     describe: ({ state }) =>
-      `${getMeta(state).forcedDryRun ?? ''} Check the outlets, then run proxmox-watchdog resume.`.trim(),
+      `${getMeta(state).forcedDryRun ?? ''} Check the outlets, then run \`proxmox-watchdog resume\`.`.trim(),
     describeResolution: () => 'An operator has resumed automatic switching.',
   },
   WatchdogStateLost: notice({

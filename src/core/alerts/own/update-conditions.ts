@@ -7,7 +7,7 @@ import type { Condition } from './condition.ts'
 import { firstClause, notice, type OwnAlert, warnIfEventDoes } from './declaration.ts'
 
 export const RESUME_OR_ABORT =
-  'To continue, run proxmox-watchdog updates resume. To cancel, run proxmox-watchdog updates abort.'
+  'To continue, run `proxmox-watchdog updates resume`. To cancel, run `proxmox-watchdog updates abort`.'
 
 export const UPDATE_ALERTS = {
   UpdateStopped: {

@@ -104,7 +104,7 @@ const replicationStaleAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'job',
   description: 'The last successful replication was more than three scheduled intervals ago.',
-  firstStep: 'Run pvesr status on the source node.',
+  firstStep: 'Run `pvesr status` on the source node.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
   isExpectedInPowerFailure: true,

@@ -86,7 +86,7 @@ export const haRecovery: Check = {
       subjectKind: 'guest',
       description:
         'If a guest’s node failed, HA would be unable to restart the guest elsewhere, for example because it has a local disk.',
-      firstStep: 'Run proxmox-watchdog what-if to see what else a failure would affect.',
+      firstStep: 'Run `proxmox-watchdog what-if` to see what else a failure would affect.',
       forMs: 30 * MINUTE,
       keepFiringMs: 10 * MINUTE,
       isExpectedInPowerFailure: true,

@@ -124,7 +124,7 @@ const haStuckAlert: CheckAlert = {
   subjectKind: 'guest',
   description:
     'HA cannot manage a guest: no node is available for it, its state is unknown, or the resource manager on its node has stopped reporting.',
-  firstStep: 'Run ha-manager status on a node.',
+  firstStep: 'Run `ha-manager status` on a node.',
   forMs: 10 * MINUTE,
   keepFiringMs: MINUTE,
   isExpectedInPowerFailure: true,

@@ -25,7 +25,7 @@ const nodeJoinedAlert: CheckAlert = {
   subjectKind: 'node',
   description:
     'A node has joined the cluster but is not configured as a host or an endpoint, so the watchdog does not protect it.',
-  firstStep: 'Run proxmox-watchdog setup proxmox to add it.',
+  firstStep: 'Run `proxmox-watchdog setup proxmox` to add it.',
   forMs: 15 * MINUTE,
   keepFiringMs: 0,
   summary: (subjectName) => `${subjectName} is missing from the configuration`,
@@ -69,7 +69,7 @@ const nodeLeftAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'node',
   description: 'A node has left the cluster, but is still in the configuration as a host or an endpoint.',
-  firstStep: 'Run proxmox-watchdog setup proxmox to remove it.',
+  firstStep: 'Run `proxmox-watchdog setup proxmox` to remove it.',
   forMs: 15 * MINUTE,
   keepFiringMs: 0,
   summary: (_what, { node, cluster }) => `${node} has left cluster ${cluster}`,

@@ -16,7 +16,7 @@ const quorumLostAlert: CheckAlert = {
   stake: 'availability',
   subjectKind: 'node',
   description: 'A node, or the whole cluster, has lost quorum. Nodes with active HA will reset themselves.',
-  firstStep: 'Check the network between the nodes, and run pvecm status on each.',
+  firstStep: 'Check the network between the nodes, and run `pvecm status` on each.',
   forMs: 15 * SECOND,
   keepFiringMs: MINUTE,
   isExpectedInPowerFailure: true,

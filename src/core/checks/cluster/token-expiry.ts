@@ -61,7 +61,7 @@ const tokenExpiring: CheckAlert = {
   subjectKind: 'cluster',
   description:
     'The API token expires within 14 days, and is in the last quarter of its life. This is reported again two days before it expires.',
-  firstStep: 'Run proxmox-watchdog setup proxmox --replace-token.',
+  firstStep: 'Run `proxmox-watchdog setup proxmox --replace-token`.',
   forMs: 0,
   keepFiringMs: 0,
   isReportedOnce: true,

@@ -12,7 +12,7 @@ const clusterViewMismatchAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'cluster',
   description: 'The nodes disagree about cluster membership, quorum or the corosync.conf version.',
-  firstStep: 'Run proxmox-watchdog cluster to see what each node reports.',
+  firstStep: 'Run `proxmox-watchdog cluster` to see what each node reports.',
   forMs: MINUTE,
   keepFiringMs: MINUTE,
   isExpectedInPowerFailure: true,
@@ -54,7 +54,7 @@ const staleViewAlert: CheckAlert = {
   subjectKind: 'node',
   description:
     'An online node is not reporting the cluster status, or no node is reporting it. Actions that depend on the status are blocked.',
-  firstStep: 'Run proxmox-watchdog proxmox check to test the connection.',
+  firstStep: 'Run `proxmox-watchdog proxmox check` to test the connection.',
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
   isExpectedInPowerFailure: true,

@@ -174,14 +174,14 @@ const ALERT_TEXT_BY_SOURCE = {
     prefix: 'Pve',
     noun: 'cluster',
     summary: (what: string) => `${what} is only partially monitored`,
-    firstStep: 'Run proxmox-watchdog proxmox check, then inspect the node.',
+    firstStep: 'Run `proxmox-watchdog proxmox check`, then inspect the node.',
   },
   'backup-server': {
     prefix: 'Pbs',
     noun: 'Backup Server',
     // This is also the only alert about a server that is off or rejects the token, and is then not monitored at all.
     summary: (what: string) => `The monitoring of ${what} is failing`,
-    firstStep: 'Run proxmox-watchdog proxmox check to test the connection and the token.',
+    firstStep: 'Run `proxmox-watchdog proxmox check` to test the connection and the token.',
   },
 } as const
 

@@ -45,7 +45,7 @@ function describeFailures(reported: ReportedGuest, failed: readonly ApplicationS
   const failure = only
     ? `${formatSubjectTitle(reported, only)} ${isMissing ? 'has stopped responding' : 'is down'}.`
     : `In ${formatGuestName(guest)}, ${formatShortList(failed.map(({ title }) => title))} are not responding.`
-  const remark = guest.frozen === 'suspended' ? ` The VM is asleep. To wake it, run qm resume ${guest.vmid}.` : ''
+  const remark = guest.frozen === 'suspended' ? ` The VM is asleep. To wake it, run \`qm resume ${guest.vmid}\`.` : ''
   return `${failure}${describeExcess(failed)}${remark}`
 }
 
@@ -115,7 +115,7 @@ function adviseWithoutRestart(
       ? `${check} If this is routine, set how long it may be off.`
       : undefined
   // A VM without a guest agent is never reported as hung, and ignores a request to reboot.
-  return guest.type === 'qemu' && guest.running ? `${check} If the VM hangs, run qm reset ${guest.vmid}.` : check
+  return guest.type === 'qemu' && guest.running ? `${check} If the VM hangs, run \`qm reset ${guest.vmid}\`.` : check
 }
 
 /** A restart loop alone never restarts a guest, whether or not the application is essential. */

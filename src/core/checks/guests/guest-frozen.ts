@@ -45,7 +45,7 @@ function isPausedLately(
 function describeFrozenGuest({ guest, stop }: AssessedGuest, context: ClusterContext): string {
   const { node, frozen = '', needs = [], vmid } = guest
   if (frozen === 'suspended') return `${formatGuestName(guest)} on ${node} was suspended by its own operating system.`
-  const resumeHint = `To resume it, run qm resume ${vmid}.`
+  const resumeHint = `To resume it, run \`qm resume ${vmid}\`.`
   if (frozen === 'paused' && stop?.user !== undefined)
     return `${formatGuestName(guest)} on ${node} was paused by ${stop.user} and has not been resumed. ${resumeHint}`
   const prefix = `${formatGuestName(guest)} on ${node} is frozen (${frozen})`
@@ -56,12 +56,14 @@ function describeFrozenGuest({ guest, stop }: AssessedGuest, context: ClusterCon
   if (frozen !== 'io-error') return `${prefix}: ${cause}. ${restartHint}`
   const storage = needs.length === 0 ? 'its storage' : `storage ${needs.join(', ')}`
   const next =
-    findOutlook(guest, context)?.kind === 'expected' ? 'the watchdog will try to resume it' : `run qm resume ${vmid}`
+    findOutlook(guest, context)?.kind === 'expected'
+      ? 'the watchdog will try to resume it'
+      : `run \`qm resume ${vmid}\``
   return `${prefix}: ${cause}. Once ${storage} is working again, ${next}.`
 }
 
 function adviseOnSleep({ vmid }: GuestModel): string {
-  return `If it should stay awake, run qm resume ${vmid}, and turn off sleep in its power settings.`
+  return `If it should stay awake, run \`qm resume ${vmid}\`, and turn off sleep in its power settings.`
 }
 
 const guestFrozen: CheckAlert = {

@@ -85,7 +85,7 @@ describe('frozen guests', () => {
   test('the alert about an I/O error names the storage and the command, and the VM does not count as running', () => {
     const cluster = clusterWith({ status: 'io-error' })
     expect(evaluateCheck(frozenGuests, { cluster }).observations[0]?.sentence).toMatch(
-      /storage nas is working again, run qm resume 100\.$/,
+      /storage nas is working again, run `qm resume 100`\.$/,
     )
     expect(evaluateCheck(runningGuestsCheck, { cluster }).samples.proxmox_watchdog_cluster_guest_running).toMatchObject(
       [{ value: 0 }],

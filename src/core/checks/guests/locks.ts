@@ -28,7 +28,7 @@ const stuckLock: CheckAlert = {
       .filter(({ lock }) => lock !== undefined && !LOCKS_WITHOUT_TASK.has(lock))
       .map((guest) => ({
         subject: guest.id,
-        sentence: `${formatGuestName(guest)} on ${guest.node} is locked (${guest.lock}), but no task is running on it. If nothing else is using it, run ${formatUnlockCommand(guest)}.`,
+        sentence: `${formatGuestName(guest)} on ${guest.node} is locked (${guest.lock}), but no task is running on it. If nothing else is using it, run \`${formatUnlockCommand(guest)}\`.`,
         // While a task runs, the finding is suppressed rather than dropped, so that an open alert does not resolve. A
         // new task, such as the nightly backup, does not remove a stale lock.
         suppressedBy: isLockInUse(guest, context.model) ? 'A running task may hold the lock.' : undefined,

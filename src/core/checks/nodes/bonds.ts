@@ -130,7 +130,7 @@ const bondDegraded: CheckAlert = {
   severity: 'warning',
   subjectKind: ['node', 'bond', 'port'],
   description: 'A member of a network bond has no link, has left the bond or is missing.',
-  firstStep: 'Run cat /proc/net/bonding/* on the node, then check the cable, the switch port and the network card.',
+  firstStep: 'Run `cat /proc/net/bonding/*` on the node, then check the cable, the switch port and the network card.',
   // A switch that restarts takes a few minutes.
   forMs: 5 * MINUTE,
   keepFiringMs: MINUTE,

@@ -44,7 +44,7 @@ const certificateExpiring: CheckAlert = {
   subjectKind: 'node',
   description:
     'A node certificate expires within 12 days (`thresholds.certificateDaysLeft`), or a short-lived one is in the last quarter of its lifetime. Proxmox normally renews its own certificates two weeks before they expire.',
-  firstStep: 'Renew the certificate with pvecm updatecerts or ACME.',
+  firstStep: 'Renew the certificate with `pvecm updatecerts` or ACME.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (subjectName) => `A certificate on ${subjectName} expires soon`,

@@ -141,7 +141,7 @@ function describeAffectedNodes(links: readonly NodeLink[]): string {
 }
 
 const TROUBLESHOOTING_HINT =
-  'Run corosync-cfgtool -n on these nodes, then check the cable, switch port and network card for that link.'
+  'Run `corosync-cfgtool -n` on these nodes, then check the cable, switch port and network card for that link.'
 
 const linkDown: CheckAlert = {
   severity: 'warning',

@@ -154,7 +154,7 @@ const serviceDown: CheckAlert = {
   subjectKind: ['node', 'service'],
   description:
     'An essential service, such as pvescheduler or pvestatd, is enabled on a node but is not running. One of Proxmox’s own daemons is reported within three minutes if it has failed.',
-  firstStep: 'Run systemctl status on the node to see why, then start the service.',
+  firstStep: 'Run `systemctl status` on the node to see why, then start the service.',
   forMs: STOPPED_FOR_MS,
   keepFiringMs: 0,
   isExpectedInPowerFailure: true,

@@ -51,7 +51,7 @@ function describeUnexpectedReboot(node: string, { sentence }: RebootVerdict, los
   const cause = sentence.replace(`${node}: `, '')
   // The node may have run for a while after its last sign of life, above all if the watchdog went down with it.
   const away = awayMs < 1_000 ? '' : `, and was away for up to ${formatDurationText(awayMs)}`
-  return `${node} rebooted unexpectedly${away}. ${cause}${lostGuests} For details, run proxmox-watchdog why ${node}.`
+  return `${node} rebooted unexpectedly${away}. ${cause}${lostGuests} For details, run \`proxmox-watchdog why ${node}\`.`
 }
 
 function isAwaitingGuestList(node: string, { model, evidence: { watchedSince } }: ClusterContext): boolean {

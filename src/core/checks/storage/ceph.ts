@@ -133,7 +133,7 @@ function describeResolution(_subject: string, context: ClusterContext): string {
     : 'Ceph health has improved from an error to a warning.'
 }
 
-const TROUBLESHOOTING_HINT = 'Run ceph health detail on a node.'
+const TROUBLESHOOTING_HINT = 'Run `ceph health detail` on a node.'
 
 const cephWarning: CheckAlert = {
   severity: 'warning',

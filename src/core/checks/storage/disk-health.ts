@@ -292,7 +292,7 @@ export const diskHealth: Check = {
         why:
           health === undefined
             ? 'RAID volumes, virtual disks and many USB enclosures have no SMART data.'
-            : `The SSD is not reporting its SMART status. Run smartctl -H /dev/${name} on the node to see why.`,
+            : `The SSD is not reporting its SMART status. Run \`smartctl -H /dev/${name}\` on the node to see why.`,
       })),
   metrics: {
     proxmox_watchdog_cluster_disk_failing: {

@@ -112,7 +112,7 @@ const diskIoErrors: CheckAlert = {
   severity: 'warning',
   subjectKind: ['node', 'disk'],
   description: 'A node’s kernel has logged I/O errors on a disk.',
-  firstStep: 'Run journalctl -k on the node, then check the disk’s cable, power supply and SMART data.',
+  firstStep: 'Run `journalctl -k` on the node, then check the disk’s cable, power supply and SMART data.',
   forMs: 0,
   keepFiringMs: 0,
   isExpectedInPowerFailure: true,

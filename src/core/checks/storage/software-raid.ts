@@ -51,7 +51,7 @@ const raidDegraded: CheckAlert = {
   stake: 'data',
   subjectKind: ['node', 'array'],
   description: 'The kernel or mdadm has logged that a software RAID has lost a member.',
-  firstStep: 'Run cat /proc/mdstat on the node, or lvs -a for LVM, and reconnect or replace the missing disk.',
+  firstStep: 'Run `cat /proc/mdstat` on the node, or `lvs -a` for LVM, and reconnect or replace the missing disk.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (_, { node, array }) => `${formatArrayLabel(node, array)} is degraded`,

@@ -76,7 +76,7 @@ const poolStopped: CheckAlert = {
   description:
     'The kernel has suspended a ZFS pool, or an LVM thin pool has run out of space, become read-only or failed.',
   firstStep:
-    'Run zpool status or lvs -a on the node. Reconnect the disks or free up space before you resume any guests.',
+    'Run `zpool status` or `lvs -a` on the node. Reconnect the disks or free up space before you resume any guests.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (_, { node, pool }) => `${formatPoolLabel(node, pool)} is not accepting writes`,

@@ -19,7 +19,7 @@ const storageInactive: CheckAlert = {
   disruptiveIf: 'a guest may need the storage',
   subjectKind: 'storage',
   description: 'An enabled storage is inactive, although its node has been up for at least ten minutes.',
-  firstStep: 'Run pvesm status on the node to see the error.',
+  firstStep: 'Run `pvesm status` on the node to see the error.',
   forMs: 2 * MINUTE,
   keepFiringMs: MINUTE,
   isExpectedInPowerFailure: true,

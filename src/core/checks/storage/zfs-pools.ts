@@ -268,9 +268,9 @@ function poolResolutionMessage(recoveredText: string): CheckAlert['describeResol
   }
 }
 
-const OFFLINE_ADVICE = 'When you have finished, run zpool online on the node. For a new disk, run zpool replace.'
+const OFFLINE_ADVICE = 'When you have finished, run `zpool online` on the node. For a new disk, run `zpool replace`.'
 const INTACT_ADVICE =
-  'Check the disk and its cable, and reset the counters with zpool clear. Replace the disk if the errors return.'
+  'Check the disk and its cable, and reset the counters with `zpool clear`. Replace the disk if the errors return.'
 
 const poolDegraded: CheckAlert = {
   severity: 'critical',
@@ -278,7 +278,7 @@ const poolDegraded: CheckAlert = {
   disruptiveIf: 'the pool has stopped',
   subjectKind: ['node', 'pool'],
   description: 'A ZFS pool, or one of its members, is not ONLINE, or a hot spare has taken over from a disk.',
-  firstStep: 'Run zpool status on the node, and reconnect or replace the affected disk.',
+  firstStep: 'Run `zpool status` on the node, and reconnect or replace the affected disk.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (_, { node, pool }) => `ZFS pool ${pool} on ${node} is degraded`,
@@ -314,7 +314,7 @@ const poolErrors: CheckAlert = {
   severity: 'warning',
   subjectKind: ['node', 'pool'],
   description: 'A ZFS pool has read, write or checksum errors or damaged data, or its last scrub found errors.',
-  firstStep: 'Run zpool status -v on the node to see which disks and files are affected.',
+  firstStep: 'Run `zpool status -v` on the node to see which disks and files are affected.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (_, { node, pool }) => `ZFS pool ${pool} on ${node} has errors`,

@@ -191,5 +191,5 @@ export function buildEnableAction(node: string, guest: string): StartAction {
 export function describeBlockingLock(guest: string, { ha, lock }: StartStatus): string | undefined {
   if (ha || lock === undefined || lock === 'suspended') return undefined
   const [type, vmid] = guest.split('/')
-  return `it is locked (${lock}); if no task is using it, run ${type === 'lxc' ? 'pct' : 'qm'} unlock ${vmid}`
+  return `it is locked (${lock}); if no task is using it, run \`${type === 'lxc' ? 'pct' : 'qm'} unlock ${vmid}\``
 }

@@ -21,7 +21,7 @@ describe('risks of the power failure plan', () => {
     const [risk] = of({ world: { ...haTwo, haMethod: 'none' } })
     expect(risk).toMatchObject({ code: 'ha-stays-armed', subject: 'main', grave: true })
     expect(risk?.sentence).toBe(
-      'Cluster main would lose quorum without pve2 in stage secondaries (1 of 2 required votes), and HA cannot be disarmed: Sys.Console is missing. That stage will be delayed until the last one, so all nodes will shut down together. Allow the watchdog to disarm HA. Run proxmox-watchdog proxmox check to see what is missing.',
+      'Cluster main would lose quorum without pve2 in stage secondaries (1 of 2 required votes), and HA cannot be disarmed: Sys.Console is missing. That stage will be delayed until the last one, so all nodes will shut down together. Allow the watchdog to disarm HA. Run `proxmox-watchdog proxmox check` to see what is missing.',
     )
     expect(codes({ world: { ...haTwo, haMethod: 'none', qdevice: true } })).toEqual([])
     const all = [{ name: 'all', afterMs: 60_000, shedTags: [], hosts: ['pve1', 'pve2'] }]
@@ -38,7 +38,7 @@ describe('risks of the power failure plan', () => {
         subject: 'main',
         grave: true,
         sentence:
-          'If the power of cluster main fails, no node can be shut down through the API (the API token lacks Sys.PowerMgmt on /nodes). Run sudo proxmox-watchdog proxmox role.',
+          'If the power of cluster main fails, no node can be shut down through the API (the API token lacks Sys.PowerMgmt on /nodes). Run `sudo proxmox-watchdog proxmox role`.',
       },
     ])
   })

@@ -205,7 +205,7 @@ function describeFirmwareWait({ formatTime = formatUtcTime }: ProblemContext, { 
   return {
     doing: 'It has not come back from its reboot',
     ...toAction({
-      text: `${FIRMWARE_WARNING} Its power cycle is due ${formatTime(untilMs)}. Check its console. If it needs longer, run proxmox-watchdog maintenance ${name} --for 2h. If it hangs,`,
+      text: `${FIRMWARE_WARNING} Its power cycle is due ${formatTime(untilMs)}. Check its console. If it needs longer, run \`proxmox-watchdog maintenance ${name} --for 2h\`. If it hangs,`,
       order: { kind: 'power-cycle', target: name },
     }),
   }

@@ -34,6 +34,6 @@ export function adviseSurvivor(alert: ProblemAlert, site: ProblemContext | undef
       : `${formatNamesWithState(waiting, 'down')}, because ${survivor.name} starts no guest without ${other.name}.`
   const isUnreachable = site.state.liveHosts[nodeToHostName(site.state, cluster, other.name)]?.verdict === 'down'
   const network = isUnreachable ? [] : [BUILT_IN_ALERTS.PveQuorumLost.firstStep]
-  const wayOut = `Once ${other.name} is certainly off, log in to ${survivor.name} and run pvecm expected 1.`
+  const wayOut = `Once ${other.name} is certainly off, log in to ${survivor.name} and run \`pvecm expected 1\`.`
   return description === '' ? alert : { ...alert, description: [harm, ...network, wayOut].join(' ') }
 }

@@ -44,5 +44,5 @@ function adviseOnRepeats(cause: Cause, { count, member }: Extract<Need, { kind: 
   if (origin === 'network') return `${history} Check the switch and the router.`
   return hosts.length === 0
     ? `${history} Check the node’s journal to find the cause.`
-    : `${history} To find the cause, run proxmox-watchdog why ${hosts[0]}.`
+    : `${history} To find the cause, run \`proxmox-watchdog why ${hosts[0]}\`.`
 }

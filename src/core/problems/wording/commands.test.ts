@@ -7,7 +7,7 @@ test.each([
   ['Then run `proxmox-watchdog pause` before you start.', 'Then press “Pause” in the web UI before you start.'],
   ['Run `proxmox-watchdog outlets verify pve1`.', 'Run `proxmox-watchdog outlets verify pve1`.'],
   ['Run `pvesm status` on the node.', 'Run `pvesm status` on the node.'],
+  ['Run `proxmox-watchdog alerts drill` once.', 'Press “Run a drill” in the web UI once.'],
 ])('with a link to the page, "%s" reads "%s"', (withoutPage, withPage) => {
-  const line = withoutPage.replaceAll('`', '')
-  expect([formatCommands(line, false), formatCommands(line, true)]).toEqual([withoutPage, withPage])
+  expect([formatCommands(withoutPage, false), formatCommands(withoutPage, true)]).toEqual([withoutPage, withPage])
 })

@@ -1,5 +1,4 @@
 import { capitalize } from '../../format.ts'
-import { wrapCommandsInBackticks } from '../format.ts'
 
 /** The commands that the page can replace, each with what to do there. `NAME` stands for the command's argument. */
 const PAGE_STEPS: Readonly<Record<string, string>> = {
@@ -22,9 +21,9 @@ const PAGE_STEPS: Readonly<Record<string, string>> = {
   'qm resume NAME': 'press “Resume” for guest NAME',
 }
 
-/** Sets off the commands in a line. If its message links to the page, the page replaces those that it can. */
+/** Replaces the commands in a line with steps on the page, if it has such steps and the message links to it. */
 export function formatCommands(line: string, hasPage: boolean): string {
-  return wrapCommandsInBackticks(line).replace(/\b([Rr]un) `([^`]+)`/g, (advice, verb: string, command: string) => {
+  return line.replace(/\b([Rr]un) `([^`]+)`/g, (advice, verb: string, command: string) => {
     const step = hasPage ? findPageStep(command) : undefined
     if (step === undefined) return advice
     return `${verb === 'Run' ? capitalize(step) : step} in the web UI`

@@ -19,7 +19,7 @@ type NodeHistory = {
   readonly hasLostPower?: true
 }
 
-const pointToEvidence = (node: string) => `For details, run proxmox-watchdog why ${node}.`
+const pointToEvidence = (node: string) => `For details, run \`proxmox-watchdog why ${node}\`.`
 
 function explainVerdict({ cause, before = cause, confidence }: RebootVerdict): string | undefined {
   if (INCONCLUSIVE_CAUSES.has(before)) return undefined

@@ -66,7 +66,7 @@ export function powerCutBlockers(
     ...permanentBlockerIf(
       rebootReasons.length > 0,
       'reboot-pending',
-      `${name} has a pending reboot (${formatList(rebootReasons)}) and should be rebooted cleanly before its power is cut. Run proxmox-watchdog updates run --only ${name} first.`,
+      `${name} has a pending reboot (${formatList(rebootReasons)}) and should be rebooted cleanly before its power is cut. Run \`proxmox-watchdog updates run --only ${name}\` first.`,
     ),
     ...downtimeBlockers(state, context, moves).filter(
       ({ code }) => code !== 'serves-storage' || hostedStorages.length === 0,

@@ -41,11 +41,11 @@ export function findTestSkipReason(
 ): string | undefined {
   const { name } = host
   if (!arePrimaryOutletsProven(state, host))
-    return `Its outlet has never been verified. Run proxmox-watchdog outlets verify ${name} --drain once.`
+    return `Its outlet has never been verified. Run \`proxmox-watchdog outlets verify ${name} --drain\` once.`
   if (hasFailedToBootInTest(state, name))
-    return `It did not come back by itself in its last test. Fix the cause, then run proxmox-watchdog outlets verify ${name} --drain.`
+    return `It did not come back by itself in its last test. Fix the cause, then run \`proxmox-watchdog outlets verify ${name} --drain\`.`
   if (findFailedStart(state, name, 'cut') !== undefined)
-    return `It stayed off after its last power cycle. Fix the cause, then run proxmox-watchdog outlets verify ${name} --drain.`
+    return `It stayed off after its last power cycle. Fix the cause, then run \`proxmox-watchdog outlets verify ${name} --drain\`.`
   const persistentBlockers = powerCutBlockers(state, host, context, moves, now).filter((hold) => hold.lasting)
   if (persistentBlockers[0] !== undefined) return persistentBlockers[0].sentence
   // Skip the test if the host has guests that start at boot and were not migrated. The update's reboot has started

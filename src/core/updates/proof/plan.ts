@@ -127,7 +127,7 @@ function planTimerTest(input: OutletTestInput, host: HostPolicy, context: Inspec
   const warnings = [
     `With the timer, ${TIMER_RISK}.`,
     ...(context.runsWatchdog
-      ? [`This watchdog may stop with ${name}. Afterwards, run proxmox-watchdog updates status.`]
+      ? [`This watchdog may stop with ${name}. Afterwards, run \`proxmox-watchdog updates status\`.`]
       : []),
   ]
   const plan = { kind: 'timer-test', host: name, objections, warnings, guests, steps, takesMs } as const

@@ -29,11 +29,14 @@ export const TIMER_STATE_TEXTS: Readonly<Record<HardwareTimer['state'], string>>
 export function timerBlockers(host: string, timer: HardwareTimer | undefined): Hold[] {
   const refuse = (code: string, sentence: string) => [{ code, sentence, lasting: true }]
   if (timer === undefined)
-    return refuse('no-package', `${host} needs the current node package. Run proxmox-watchdog nodes install ${host}.`)
+    return refuse(
+      'no-package',
+      `${host} needs the current node package. Run \`proxmox-watchdog nodes install ${host}\`.`,
+    )
   if (timer.state === 'disarmed')
     return refuse(
       'disarmed',
-      `The watchdog of ${host} is disarmed for good. To use a timer, first run proxmox-watchdog node-watchdog arm ${host}.`,
+      `The watchdog of ${host} is disarmed for good. To use a timer, first run \`proxmox-watchdog node-watchdog arm ${host}\`.`,
     )
   if (timer.name !== undefined) return []
   return refuse('no-timer', `No hardware timer was found on ${host}. Its firmware may have a setting that enables one.`)
@@ -46,7 +49,7 @@ export function recordTimer(draft: Draft, host: string, { state, name, problem, 
   if (JSON.stringify(timer) === JSON.stringify(before)) return
   draft.updateHostRecord(host, { timer })
   if ((state !== 'fallback' && state !== 'braked') || state === before?.state) return
-  const sentence = `${host} no longer uses its hardware timer, and softdog cannot reset a hung kernel: ${stripFinalPeriod(problem ?? 'it gave no reason')}. For details, run proxmox-watchdog node-watchdog hardware ${host}.`
+  const sentence = `${host} no longer uses its hardware timer, and softdog cannot reset a hung kernel: ${stripFinalPeriod(problem ?? 'it gave no reason')}. For details, run \`proxmox-watchdog node-watchdog hardware ${host}\`.`
   draft.report('timer-lost', sentence, { host })
 }
 

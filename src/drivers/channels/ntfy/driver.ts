@@ -111,7 +111,7 @@ export const hasLogin = ({ token, username }: NtfySettings) => token !== undefin
 
 function findButtonProblem(settings: NtfySettings): string | undefined {
   if (settings.answerTopic === undefined) {
-    return `buttons need a second, random topic; set answerTopic (answertopic in a URL) to ${RANDOM_TOPIC_FORM}, or run "setup notifications"`
+    return `buttons need a second, random topic; set answerTopic (answertopic in a URL) to ${RANDOM_TOPIC_FORM}, or run \`setup notifications\``
   }
   const topic = tryRevealTopic(settings.topic)
   const answerTopic = tryRevealTopic(settings.answerTopic)
@@ -120,7 +120,7 @@ function findButtonProblem(settings: NtfySettings): string | undefined {
   if (isGuessable(topic))
     return 'whoever can read the topic can press, so buttons need a protected topic with a login, or one that "setup notifications" has generated'
   if (!isGuessable(answerTopic)) return undefined
-  return `its answerTopic has no login, and does not count as random; set it to ${RANDOM_TOPIC_FORM}, or run "setup notifications"`
+  return `its answerTopic has no login, and does not count as random; set it to ${RANDOM_TOPIC_FORM}, or run \`setup notifications\``
 }
 
 /** A secret that cannot be read yet is checked at the press. */
