@@ -4869,7 +4869,7 @@ paths:
         default: { $ref: "#/components/responses/Error" }
 components:
   securitySchemes:
-    token: { type: http, scheme: bearer, description: An API token created with `proxmox-watchdog tokens add`. }
+    token: { type: http, scheme: bearer, description: An API token created with `proxmox-watchdog tokens add NAME`. }
     hookToken: { type: http, scheme: bearer, description: The token configured for the webhook. }
     hookLogin: { type: http, scheme: basic }
     hookQuery: { type: apiKey, in: query, name: token }

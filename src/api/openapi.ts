@@ -80,7 +80,11 @@ const HOOK_ACCESS_NOTE =
   'Available only on the HTTP port, and only if enabled in the configuration. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.'
 
 const SECURITY_SCHEMES = {
-  token: { type: 'http', scheme: 'bearer', description: 'An API token created with `proxmox-watchdog tokens add`.' },
+  token: {
+    type: 'http',
+    scheme: 'bearer',
+    description: 'An API token created with `proxmox-watchdog tokens add NAME`.',
+  },
   hookToken: { type: 'http', scheme: 'bearer', description: 'The token configured for the webhook.' },
   hookLogin: { type: 'http', scheme: 'basic' },
   hookQuery: { type: 'apiKey', in: 'query', name: 'token' },

@@ -31,7 +31,7 @@ export function outletsCommand(cli: Cli): Command {
   addSwitchCommand(cli, outlets, 'on', 'turn an outlet on, and cancel any request to keep it off')
   addSwitchCommand(cli, outlets, 'off', 'turn an outlet off for a set time or until it is turned on again')
     .option('--for <duration>', 'turn the outlet back on after this time, such as 2h')
-    .option('--until-released', 'keep the outlet off until you run `outlets on`')
+    .option('--until-released', 'keep the outlet off until you run `outlets on TARGET`')
   addSwitchCommand(cli, outlets, 'cycle', 'turn an outlet off, wait, and turn it back on').option(
     '--hold <duration>',
     'how long the outlet stays off',

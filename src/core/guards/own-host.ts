@@ -13,7 +13,7 @@ const MIN_TIMER_LEFT_MS = 2 * OFF_COMMAND_SEND_DEADLINE_MS
 export type SelfCutObstacle = { readonly reason: string; readonly remedy: string }
 
 const TEST_TIMER_REMEDY =
-  'test its timer with `proxmox-watchdog outlets verify` while the watchdog runs on another host. Otherwise, use a Shelly or Tasmota outlet, or let the watchdog find its guest (`proxmox` and `runsIn`).'
+  'test its timer with `proxmox-watchdog outlets verify HOST` while the watchdog runs on another host. Otherwise, use a Shelly or Tasmota outlet, or let the watchdog find its guest (`proxmox` and `runsIn`).'
 const TIMER_UNKNOWN: SelfCutObstacle = {
   reason: 'its outlet is not known to turn on again by itself',
   remedy: `If it is a Kasa or Tapo outlet, ${TEST_TIMER_REMEDY}`,

@@ -13,7 +13,7 @@ const FAULT_MESSAGES: Readonly<Record<OutletFaultKind, readonly [effect: string,
     'may stay off after its device loses power',
     'Set the outlet’s power-on behaviour to on, or to its last state, in the device settings.',
   ],
-  'ignores-commands': ['has no working auto-on timer', 'Test it with `proxmox-watchdog outlets verify`.'],
+  'ignores-commands': ['has no working auto-on timer', 'Test it with `proxmox-watchdog outlets verify HOST`.'],
 }
 
 /**

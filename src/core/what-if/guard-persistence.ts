@@ -109,11 +109,11 @@ const PERSISTENCE: Readonly<
     }
   },
   'power-device-unreachable': lastingWithOwnAlert('Check the power device and its network.'),
-  'identity-mismatch': lastingWithOwnAlert('If the device was replaced, run `proxmox-watchdog devices accept`.'),
+  'identity-mismatch': lastingWithOwnAlert('If the device was replaced, run `proxmox-watchdog devices accept DEVICE`.'),
   'outlet-missing': ({ policy }) =>
     lastingWithOwnAlert(`Correct its outlet in ${describeHostsSource(policy.variables)}.`),
-  'outlet-name-mismatch': lastingWithOwnAlert('Check the cabling, and run `proxmox-watchdog outlets verify`.'),
-  'mapping-suspect': lastingWithOwnAlert('Check the cabling, and run `proxmox-watchdog outlets verify`.'),
+  'outlet-name-mismatch': lastingWithOwnAlert('Check the cabling, and run `proxmox-watchdog outlets verify HOST`.'),
+  'mapping-suspect': lastingWithOwnAlert('Check the cabling, and run `proxmox-watchdog outlets verify HOST`.'),
   'evidence-missing': lastingWithOwnAlert('Repair or remove the probe that is not working.'),
   'store-unavailable': lastingWithOwnAlert('Check the watchdog’s disk.'),
   'not-leader': lastingWithOwnAlert('Check that the instances can use etcd.'),

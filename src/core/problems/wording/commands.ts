@@ -1,7 +1,7 @@
 import { capitalize } from '../../format.ts'
 
 /** The commands that the page can replace, each with what to do there. `NAME` stands for the command's argument. */
-const PAGE_STEPS: Readonly<Record<string, string>> = {
+export const PAGE_STEPS: Readonly<Record<string, string>> = {
   'proxmox-watchdog why NAME': 'see NAME',
   'proxmox-watchdog explain NAME': 'see NAME',
   'proxmox-watchdog what-if': 'open the host',
