@@ -17,7 +17,7 @@ const OTHER_ADVICE: Readonly<Record<Offer['order'], readonly (readonly [advice: 
   reset: [[/press “Reset VM” in the watchdog’s web UI/, 'press']],
   resume: [
     [/press “Resume” for guest \d+ in the web UI/, 'press'],
-    [/Press “Resume” for guest \d+ in the web UI/, 'Press'],
+    [/run `qm resume \d+`/, 'press'],
   ],
   start: [
     [/press Start in the watchdog’s web UI/, 'press'],
