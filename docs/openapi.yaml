@@ -191,6 +191,12 @@ paths:
                                 target: { type: string, description: "the host, or `*` for all hosts" }
                               required: [ kind, target ]
                           required: [ text ]
+                        onPage:
+                          description: the texts that differ for a reader of the web UI
+                          type: object
+                          properties:
+                            detail: { type: string }
+                            action: { type: string }
                         consequences:
                           type: array
                           items:
@@ -795,6 +801,12 @@ paths:
                                 target: { type: string, description: "the host, or `*` for all hosts" }
                               required: [ kind, target ]
                           required: [ text ]
+                        onPage:
+                          description: the texts that differ for a reader of the web UI
+                          type: object
+                          properties:
+                            detail: { type: string }
+                            action: { type: string }
                         consequences:
                           type: array
                           items:
@@ -5245,6 +5257,7 @@ components:
           type: object
           propertyNames: { type: string }
           additionalProperties: { type: string }
+        descriptionOnPage: { description: "the description for a reader of the web UI, if that differs", type: string }
         link: { description: the URL of a page with more information, type: string }
         started: { $ref: "#/components/schemas/Past" }
         ended: { $ref: "#/components/schemas/Past" }
@@ -5529,6 +5542,7 @@ components:
               subject: { type: string, description: "the object that was checked, such as `pve1/tank`; empty if the check applies to the whole cluster or server" }
               sentence: { type: string }
               firstStep: { type: string, description: the recommended first troubleshooting step }
+              firstStepOnPage: { description: "`firstStep` for a reader of the web UI, if that differs", type: string }
               suppressedBy: { description: why the alert for this problem is currently suppressed, type: string }
             required: [ alert, severity, subject, sentence, firstStep ]
           description: the problems that the check found

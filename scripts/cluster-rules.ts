@@ -3,6 +3,7 @@ import { formatDuration } from '../src/config/values.ts'
 import { buildRunbookLink } from '../src/core/alert-catalog/table.ts'
 import { CHECK_ALERTS, type DeclaredAlert } from '../src/core/checks/catalog.ts'
 import { SOURCE_LABELS } from '../src/core/checks/frame/labels.ts'
+import { formatWords } from '../src/core/words.ts'
 import { CHECK_FAILING_METRIC } from '../src/http/metrics/collect-checks.ts'
 
 export const CLUSTER_RULES_PATH = 'deploy/prometheus/rules-proxmox.yml'
@@ -59,7 +60,7 @@ function buildAlertRule([name, alert]: readonly [string, DeclaredAlert]) {
     labels: { severity },
     annotations: {
       summary: exporterRule?.summary ?? buildSummaryTemplate(alert),
-      description: exporterRule?.description ?? `${description} ${firstStep}`,
+      description: exporterRule?.description ?? `${description} ${formatWords(firstStep)}`,
       runbook_url: buildRunbookLink(name),
     },
   }

@@ -1,7 +1,8 @@
 import { globSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { ADVISED_ORDER_KINDS, formatAdvice } from '../src/core/guards/advice.ts'
+import { ADVISED_ORDER_KINDS, adviseOrder } from '../src/core/guards/advice.ts'
 import { PAGE_STEPS } from '../src/core/problems/wording/commands.ts'
+import { formatWords } from '../src/core/words.ts'
 import { type Advised, describeRefusal, listCommands, listUnmarkedCommands, readCode } from './advice/commands.ts'
 import { listStrings, type Samples } from './advice/strings.ts'
 import { root, text } from './tidy/files.ts'
@@ -46,7 +47,7 @@ test.each<[string, readonly Advised[]]>([
     [
       ...ADVISED_ORDER_KINDS.map((kind) => ({ kind, target: 'pve1' })),
       { kind: 'resume', target: '*' } as const,
-    ].flatMap((order) => listCommands(formatAdvice({ text: 'To go on,', order }))),
+    ].flatMap((order) => listCommands(formatWords(adviseOrder('To go on,', order)))),
   ],
   ['the page can replace', Object.keys(PAGE_STEPS).flatMap((command) => readCode(command, true))],
   [

@@ -109,6 +109,7 @@ export const alertSchema = z.object({
   fingerprint: z.string().describe('a Prometheus-compatible hash of the alert’s labels'),
   labels: stringMapSchema,
   annotations: stringMapSchema,
+  descriptionOnPage: z.string().optional().describe('the description for a reader of the web UI, if that differs'),
   link: z.string().optional().describe('the URL of a page with more information'),
   started: pastTimeSchema,
   ended: pastTimeSchema.optional(),

@@ -35,6 +35,10 @@ export const problemSchema = z.object({
     })
     .optional()
     .describe('set if `action` ends with a command for a host whose recovery is blocked'),
+  onPage: z
+    .object({ detail: z.string().optional(), action: z.string().optional() })
+    .optional()
+    .describe('the texts that differ for a reader of the web UI'),
   consequences: z.array(z.object({ sentence: z.string(), severity: severitySchema, alert: z.int().optional() })),
   since: pastTimeSchema,
   host: z.string().optional(),

@@ -36,7 +36,7 @@ export function formatCommaList(items: readonly string[], max: number): string {
 }
 
 /** Keeps the first `max` lines, and replaces any others with a line such as `and 3 more`. */
-export function limitLines(lines: readonly string[], max: number): readonly string[] {
+export function limitLines<Line>(lines: readonly Line[], max: number): readonly (Line | string)[] {
   return lines.length > max ? [...lines.slice(0, max), `and ${lines.length - max} more`] : lines
 }
 

@@ -4,6 +4,7 @@ import { REQUEST_PURPOSES } from '../core/state/features/power.ts'
 import { START_PURPOSES } from '../core/state/features/starts.ts'
 import { HOST_STEPS, RUN_KINDS } from '../core/state/features/updates.ts'
 import type { DurableCollectionName, DurableCollections } from '../core/state/types.ts'
+import { wordsSchema } from './words-schema.ts'
 
 /**
  * These schemas check the fields of persistent rows that the core relies on. They are loose on purpose, so unknown
@@ -208,7 +209,7 @@ const alertRowSchema = z.looseObject({
   flapping: z.boolean().optional(),
   resolvedAt: z.array(timestampSchema).readonly().optional(),
   raised: z
-    .looseObject({ holds: z.boolean(), sentence: z.string(), labels: z.record(z.string(), z.string()).optional() })
+    .looseObject({ holds: z.boolean(), sentence: wordsSchema, labels: z.record(z.string(), z.string()).optional() })
     .optional(),
 })
 

@@ -111,8 +111,8 @@ test('without a file, the summary of the protection says what its features need'
 
 test('without a file, the advice about a host that cannot be power-cycled names the variables', () => {
   const state = loadState(SWITCHING)
-  expect(adviseOnGuards(state, 'pve1', ['may-run-here']).text).toContain('set RUNS_IN')
-  expect(adviseOnGuards(state, 'pve1', ['outlet-missing']).text).toContain('its outlet in HOSTS')
+  expect(adviseOnGuards(state, 'pve1', ['may-run-here'])).toContain('set RUNS_IN')
+  expect(adviseOnGuards(state, 'pve1', ['outlet-missing'])).toContain('its outlet in HOSTS')
   expect(getConflictRemedy('outlet-missing', 'pve1', state.policy)).toContain('Correct the outlet in HOSTS.')
   expect(getGuardPersistence(state, state.policy.hosts[0], 'may-run-here').remedy).toMatch(/^Set RUNS_IN=none/)
   expect(getGuardPersistence(state, state.policy.hosts[0], 'storm').remedy).toContain('needs a configuration file')

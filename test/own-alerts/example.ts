@@ -43,6 +43,6 @@ export function playExample({ name, labels, begin, why, end, over }: Example): v
   }
   const [resolved] = keepFiringMs > 0 ? mine(rig.change()) : ended
   const annotations = { ...fired?.annotations, description: over }
-  expect(resolved).toEqual({ ...fired, status: 'resolved', endsMs: overMs, annotations })
+  expect(resolved).toEqual({ ...fired, status: 'resolved', endsMs: overMs, annotations, text: undefined })
   expect(mine(rig.change())).toEqual([])
 }

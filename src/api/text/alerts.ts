@@ -87,9 +87,12 @@ export function listOtherAnnotations({ annotations }: Alert): [string, string][]
 }
 
 /** Returns the description of an alert, why it is muted, who acknowledged it, and how many alerts it inhibits. */
-export function describeAlertDetails({ alert: { annotations, muted, acknowledged }, inhibits }: AlertReport): string[] {
+export function describeAlertDetails(
+  { alert: { annotations, muted, acknowledged }, inhibits }: AlertReport,
+  description = annotations.description ?? '',
+): string[] {
   return [
-    annotations.description ?? '',
+    description,
     muted === undefined ? '' : describeMute(muted),
     acknowledged === undefined ? '' : describeAcknowledgement(acknowledged),
     inhibits === 0 ? '' : `This alert is inhibiting ${formatCount(inhibits, 'other alert')}.`,

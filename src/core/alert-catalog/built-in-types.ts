@@ -1,4 +1,5 @@
 import type { Instant } from '../time.ts'
+import type { Words } from '../words.ts'
 import type { AlertSeverity, Labels } from './types.ts'
 
 /**
@@ -62,7 +63,7 @@ export type AlertDefinition = Gravity & {
   /** A description of the alert for users. */
   readonly means: string
   /** The first thing that an operator should do when the alert fires. */
-  readonly firstStep?: string
+  readonly firstStep?: Words
   /** How long the condition must be true before the alert fires. */
   readonly forMs: number
   /**
@@ -128,7 +129,7 @@ export type AlertRecord = {
   /** The status and description that were last passed to `raiseAlert` or `clearAlert`. */
   readonly raised?: {
     readonly holds: boolean
-    readonly sentence: string
+    readonly sentence: Words
     readonly labels?: Labels
     readonly facts?: AlertFacts
   }
@@ -148,12 +149,12 @@ export type AlertFacts = {
   readonly hosts?: readonly string[]
   /** Replaces the `forMs` of the alert, for a finding that is certain sooner or later than usual. */
   readonly forMs?: number
-  /** The technical end of a finding's sentence, which its alert gives after the first step. */
-  readonly details?: string
-  /** The part of a finding's sentence that says what keeps its guest from a restart. A later restart outdates it. */
-  readonly whyNoRestart?: string
-  /** Replaces the `firstStep` of a check's alert, for a finding whose remedy is known. */
-  readonly firstStep?: string
+  /** The technical part of a finding, which a long message leaves out. */
+  readonly details?: Words
+  /** What keeps the finding's guest from a restart. A later restart outdates it. */
+  readonly whyNoRestart?: Words
+  /** Replaces the `firstStep` of the alert, for a finding whose remedy is known. */
+  readonly firstStep?: Words
   /** Set if the alert's VM is frozen because its own system has gone to sleep. */
   readonly isAsleep?: true
   /** The serial number of the alert's disk. */
@@ -161,7 +162,7 @@ export type AlertFacts = {
   /** The messages of smartd that raised the alert. */
   readonly smartdMessages?: readonly string[]
   /** The sentence without the details that differ between guests, for a message that is about several. */
-  readonly sharedSentence?: string
+  readonly sharedSentence?: Words
   /** The occurrence that the alert reports, so that a restarted watchdog recognizes the next one. */
   readonly occurrenceId?: string
   /** The start of the outage of a hung VM, or of the applications that failed together. */

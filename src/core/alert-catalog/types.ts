@@ -1,3 +1,5 @@
+import type { AlertText } from './text.ts'
+
 /** The severities in ascending order. An `emergency` goes to all receivers immediately, even during quiet hours. */
 export const ALERT_SEVERITIES = ['info', 'warning', 'critical', 'emergency'] as const
 export type AlertSeverity = (typeof ALERT_SEVERITIES)[number]
@@ -26,6 +28,8 @@ export type AlertUpdate = {
   readonly labels: Labels
   /** Messages show `summary`, `description` and `runbook_url`. Other annotations are only stored. */
   readonly annotations: Labels
+  /** The parts of a built-in alert's `description`, unless that is a plain finding. */
+  readonly text?: AlertText
   readonly severity: AlertSeverity
   readonly startsMs: number
   /** The end time, which is set only if the status is `resolved`. */
@@ -63,6 +67,7 @@ export type Incident = {
   readonly severity: AlertSeverity
   readonly labels: Labels
   readonly annotations: Labels
+  readonly text?: AlertText
   readonly link?: string
   readonly extra?: Readonly<Record<string, unknown>>
   readonly startsMs: number

@@ -1,16 +1,23 @@
 import { expect, test } from 'vitest'
 import { composeReportMessage } from '../alerts/delivery/compose.ts'
 import { findAlertDefinition } from '../alerts/own/catalog.ts'
+import { adviseResume } from '../checks/guests/resume-advice.ts'
+import { adviseOrder } from '../guards/advice.ts'
 import type { GuestRemedy } from '../guests/remedies.ts'
-import { formatCommands } from '../problems/wording/commands.ts'
-import { describeRemedy } from './wording.ts'
+import { formatMessageLines } from '../problems/wording/commands.ts'
+import { formatWords, type Words } from '../words.ts'
+import { describeButtons } from './wording.ts'
 
-function reword(line: string, order: GuestRemedy, { isOnlyGuest = true, named = [] } = {}) {
-  const message = composeReportMessage({ id: '1', title: 'Down', lines: [line] }, { sender: 'test' }, 0)
+function reword(line: Words, order: GuestRemedy, { isOnlyGuest = true, named = [] } = {}) {
+  const message = composeReportMessage(
+    { id: '1', title: 'Down', lines: formatMessageLines([line], true) },
+    { sender: 'test' },
+    0,
+  )
   const target = { cluster: 'main', guest: 'qemu/100', node: 'pve1', identity: '' }
   const offer = { order, target, named, incidents: [1] }
-  return describeRemedy(message, { isOffered: true, offer, guestName: 'web (100)', isOnlyGuest }).alerts[0]?.problem
-    ?.lines
+  const choice = { isOffered: true, offer, guestName: 'web (100)', isOnlyGuest } as const
+  return describeButtons({ message, wording: [[line]], hasPage: true }, [offer], choice).alerts[0]?.problem?.lines
 }
 
 const getAdvice = (name: string) => findAlertDefinition(name)?.firstStep ?? ''
@@ -20,9 +27,9 @@ test.each([
   ['start', getAdvice('PveGuestNotStarted')],
   ['start', getAdvice('PveHaError')],
   ['start', getAdvice('PveGuestLeftDown')],
-  ['resume', formatCommands('To resume it, run `qm resume 100`.', true)],
-] as const)('a message that can %s its guest points to the button instead of saying: %s', (order, advice) => {
-  expect(advice).toContain('web UI')
+  ['resume', adviseResume(100)],
+] as const)('a message that can %s its guest points to the button instead of saying: %j', (order, advice) => {
+  expect(formatMessageLines([advice], true)[0]).toContain('web UI')
   expect(reword(advice, order)).toEqual([expect.stringMatching(/^(?!.*web UI).*ress “.+” under this message/)])
 })
 
@@ -38,7 +45,15 @@ test('a message about several guests keeps its advice, and says which guest the 
   const advice = getAdvice('PveApplicationDown')
   const named = [{ id: 'name-server', title: 'the name server' }]
   expect(reword(advice, 'restart', { isOnlyGuest: false, named })).toEqual([
-    advice,
+    formatWords(advice),
     '“Restart guest” under this message restarts web (100), which also interrupts the name server.',
+  ])
+})
+
+test('the button that resumes a VM does not take the place of the advice to resume a host', () => {
+  const advice = adviseOrder('Restart it by hand, or', { kind: 'resume', target: 'pve1' })
+  expect(reword(advice, 'resume')).toEqual([
+    'Restart it by hand, or press “Resume” for pve1 in the web UI.',
+    '“Resume VM” under this message resumes web (100).',
   ])
 })

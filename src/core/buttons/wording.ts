@@ -1,5 +1,7 @@
 import type { Message, MessageAlert } from '../alerts/message.ts'
 import { formatShortList } from '../format.ts'
+import { formatMessageLines } from '../problems/wording/commands.ts'
+import { pointsToButton, type Words } from '../words.ts'
 import { BUTTON_LABELS, type Offer } from './keys.ts'
 import type { RemedyChoice } from './offers.ts'
 
@@ -9,69 +11,53 @@ const PLACE = 'under this message'
 const MAX_TITLES = 4
 const SHOWN_TITLES = 3
 
-/** The advice that sends its reader elsewhere for an order, and the words that then lead to the button. */
-const OTHER_ADVICE: Readonly<Record<Offer['order'], readonly (readonly [advice: RegExp, lead: string])[]>> = {
-  acknowledge: [],
-  'cancel-restart': [[/acknowledge this alert in the watchdog/, 'press']],
-  restart: [[/choose "Restart guest" in the watchdog’s web UI/, 'press']],
-  reset: [[/press “Reset VM” in the watchdog’s web UI/, 'press']],
-  resume: [
-    [/press “Resume” for guest \d+ in the web UI/, 'press'],
-    [/run `qm resume \d+`/, 'press'],
-  ],
-  start: [
-    [/press Start in the watchdog’s web UI/, 'press'],
-    [/start the guests in the watchdog’s web UI or in Proxmox/, 'press'],
-    [/Start it in the watchdog’s web UI or in Proxmox/, 'Press'],
-    [/It has to be started by hand/, 'To start it, press'],
-    [/start it in Proxmox/, 'press'],
-    [/Start the guest(?: in Proxmox)?(?=,)/, 'Press'],
-    [/(?<=and then )start the guest/, 'press'],
-  ],
+/** `wording` has the lines of each of the message's alerts, with their actions. */
+export type WordedMessage = {
+  readonly message: Message
+  readonly wording?: readonly (readonly Words[])[]
+  readonly hasPage: boolean
 }
 
-/** Points to the button that cancels an announced restart. */
-export function describeCancellation(message: Message, offers: readonly Offer[]): Message {
-  if (!offers.some(({ order }) => order === 'cancel-restart')) return message
-  const reword = (lines: readonly string[]) => lines.map((line) => pointToButton(line, 'cancel-restart'))
-  return { ...message, alerts: message.alerts.map((alert) => rewordAlert(alert, reword)) }
-}
-
-/** Names a message's remedy and what that interrupts, or says why it has none. */
-export function describeRemedy(message: Message, choice: RemedyChoice | undefined): Message {
-  if (choice === undefined) return message
-  const subject = message.alerts.find(({ incident }) => choice.offer.incidents.includes(incident)) ?? message.alerts[0]
-  const reword = (lines: readonly string[]) => rewordLines(lines, choice)
-  const alerts = message.alerts.map((alert) => (alert === subject ? rewordAlert(alert, reword) : alert))
+/** Points to the buttons of a message. It also names what its remedy interrupts, or says why it has none. */
+export function describeButtons(
+  { message, wording, hasPage }: WordedMessage,
+  offers: readonly Offer[],
+  choice: RemedyChoice | undefined,
+): Message {
+  const canCancel = offers.some(({ order }) => order === 'cancel-restart')
+  const subject = message.alerts.find(({ incident }) => choice?.offer.incidents.includes(incident)) ?? message.alerts[0]
+  const alerts = message.alerts.map((alert, index) => {
+    const pointTo = (order: Offer['order']) => pointToOrder(wording?.[index] ?? [], order, hasPage)
+    const lines = alert.problem?.lines ?? [alert.description]
+    if (canCancel) return withLines(alert, pointTo('cancel-restart') ?? lines)
+    if (choice === undefined || alert !== subject) return alert
+    // In a message about several guests, the advice may be for another one than the button.
+    const pointed = choice.isOffered && choice.isOnlyGuest ? pointTo(choice.offer.order) : undefined
+    return withLines(alert, [...(pointed ?? lines), ...describeRemedy(choice, pointed !== undefined)])
+  })
   return { ...message, alerts }
 }
 
-function rewordAlert(alert: MessageAlert, reword: (lines: readonly string[]) => readonly string[]): MessageAlert {
-  const { problem, description } = alert
-  const lines = reword(problem?.lines ?? [description])
-  return { ...alert, description: lines.join(' '), problem: problem && { ...problem, lines } }
+/** Returns undefined if no line advises the order. */
+function pointToOrder(lines: readonly Words[], order: Offer['order'], hasPage: boolean): string[] | undefined {
+  const button = { order, name: `${formatLabel(order)} ${PLACE}` }
+  return lines.some((line) => pointsToButton(line, button)) ? formatMessageLines(lines, hasPage, { button }) : undefined
 }
 
-function rewordLines(lines: readonly string[], choice: RemedyChoice): readonly string[] {
+function withLines(alert: MessageAlert, lines: readonly string[]): MessageAlert {
+  return { ...alert, description: lines.join(' '), problem: alert.problem && { ...alert.problem, lines } }
+}
+
+function describeRemedy(choice: RemedyChoice, isAdvised: boolean): readonly string[] {
   const { order, named } = choice.offer
   const label = formatLabel(order)
   if (!choice.isOffered)
-    return choice.reason === undefined
-      ? lines
-      : [...lines, `This message has no ${label} button, because ${choice.reason}.`]
+    return choice.reason === undefined ? [] : [`This message has no ${label} button, because ${choice.reason}.`]
   const titles = named.map(({ title }) => title)
   const interrupted = formatShortList(titles, MAX_TITLES, SHOWN_TITLES)
-  // In a message about several guests, the advice may be for another one than the button.
-  const reworded = choice.isOnlyGuest ? lines.map((line) => pointToButton(line, order)) : lines
-  if (reworded.some((line, index) => line !== lines[index]))
-    return named.length === 0 ? reworded : [...reworded, `The restart also interrupts ${interrupted}.`]
+  if (isAdvised) return named.length === 0 ? [] : [`The restart also interrupts ${interrupted}.`]
   const consequence = named.length === 0 ? '' : `, which also interrupts ${interrupted}`
-  return [...lines, `${label} ${PLACE} ${order}s ${choice.guestName}${consequence}.`]
+  return [`${label} ${PLACE} ${order}s ${choice.guestName}${consequence}.`]
 }
 
 const formatLabel = (order: Offer['order']) => `“${BUTTON_LABELS[order]}”`
-
-function pointToButton(line: string, order: Offer['order']): string {
-  const button = `${formatLabel(order)} ${PLACE}`
-  return OTHER_ADVICE[order].reduce((text, [advice, lead]) => text.replace(advice, `${lead} ${button}`), line)
-}

@@ -1,10 +1,9 @@
+import { action, findLastAction, formatWords, type Words, words } from '../words.ts'
+
 export const ADVISED_ORDER_KINDS = ['turn-on', 'power-cycle', 'clear-lockout', 'resume'] as const
 
 /** `target` is a host. For `resume`, it is `*` if the whole site is paused. */
 export type AdvisedOrder = { readonly kind: (typeof ADVISED_ORDER_KINDS)[number]; readonly target: string }
-
-/** Advice says what a person can do about a host. With an order, `text` stops where a face names its command or its button. */
-export type Advice = { readonly text: string; readonly order?: AdvisedOrder }
 
 const COMMANDS: Readonly<Record<AdvisedOrder['kind'], string>> = {
   'turn-on': 'outlets on',
@@ -13,11 +12,16 @@ const COMMANDS: Readonly<Record<AdvisedOrder['kind'], string>> = {
   resume: 'resume',
 }
 
-export function formatAdvice({ text, order }: Advice): string {
-  if (order === undefined) return text
-  return `${text} run \`proxmox-watchdog ${COMMANDS[order.kind]}${order.target === '*' ? '' : ` ${order.target}`}\`.`
+/** Returns advice that ends with an order for a host. `opening` stops where a face names its command or its button. */
+export function adviseOrder(opening: string, { kind, target }: AdvisedOrder): Words {
+  const command = `proxmox-watchdog ${COMMANDS[kind]}${target === '*' ? '' : ` ${target}`}`
+  return words`${opening} ${action({ order: kind, target, text: `run \`${command}\``, lead: 'use' })}.`
 }
 
-export function withPreface(preface: string, advice: Advice): Advice {
-  return { ...advice, text: `${preface} ${advice.text}`.trim() }
+/** Returns the order for a host with which advice ends, and the words that lead to it. */
+export function findAdvisedOrder(advice: Words): { readonly text: string; readonly order: AdvisedOrder } | undefined {
+  const found = findLastAction(advice)
+  const kind = ADVISED_ORDER_KINDS.find((each) => each === found?.action.order)
+  if (found?.action.target === undefined || kind === undefined) return undefined
+  return { text: formatWords(found.before).trimEnd(), order: { kind, target: found.action.target } }
 }

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { healthySiteState, hostNow } from '../../../test/faces/situation.ts'
-import { formatAdvice } from './advice.ts'
+import { formatWords } from '../words.ts'
 import { adviseOnGuards } from './remedies.ts'
 
-const describeRemedy = (state, host, codes) => formatAdvice(adviseOnGuards(state, host, codes))
+const describeRemedy = (state, host, codes) => formatWords(adviseOnGuards(state, host, codes))
 
 test.each([
   ['wedged', 'run `proxmox-watchdog outlets cycle pve2`.'],

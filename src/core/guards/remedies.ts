@@ -6,29 +6,26 @@ import { requestsForTarget } from '../power/requests.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
 import { describeHostsSource, isSetByVariable, wordForVariables } from '../variable-advice.ts'
-import { type Advice, withPreface } from './advice.ts'
+import { joinWords, type Words } from '../words.ts'
+import { adviseOrder } from './advice.ts'
 import { describeSelfCutObstacle, findSelfCutObstacle } from './own-host.ts'
 import { findHubLostInCut } from './own-hub.ts'
 import { GUARD_REASON_CLAUSES } from './reasons.ts'
 import { adviseOnDoubt, describeDoubt, describeFailedStart } from './shut-down.ts'
 
-type Remedies = Readonly<Partial<Record<GuardCode, (host: string, state: State) => Advice>>>
+type Remedies = Readonly<Partial<Record<GuardCode, (host: string, state: State) => Words>>>
 
-const say = (text: string) => (): Advice => ({ text })
+const say = (text: string) => (): Words => text
 const restartByHand = say('Check its console, and restart it by hand.')
-const checkOutlet = (_host: string, { policy }: State): Advice => ({
-  text: `Restart it by hand, and check its outlet in ${describeHostsSource(policy.variables)}.`,
-})
+const checkOutlet = (_host: string, { policy }: State): Words =>
+  `Restart it by hand, and check its outlet in ${describeHostsSource(policy.variables)}.`
 const checkNetwork = say('Check the network between it and the watchdog.')
-const cycleOnRequest = (target: string): Advice => ({
-  text: 'Check its console, or',
-  order: { kind: 'power-cycle', target },
-})
+const cycleOnRequest = (target: string): Words => adviseOrder('Check its console, or', { kind: 'power-cycle', target })
 
 /** The advice for each guard that does not clear by itself. The first entry that applies is used. */
 const LASTING_REMEDIES: Remedies = {
-  'switched-off-by-operator': (target) => ({ text: 'To start it,', order: { kind: 'turn-on', target } }),
-  'shut-down': (host, state) => ({ text: adviseOnDoubt(findPresence(state, host)) }),
+  'switched-off-by-operator': (target) => adviseOrder('To start it,', { kind: 'turn-on', target }),
+  'shut-down': (host, state) => adviseOnDoubt(findPresence(state, host)),
   unmapped: restartByHand,
   'runs-here': restartByHand,
   'may-run-here'(name, state) {
@@ -38,7 +35,7 @@ const LASTING_REMEDIES: Remedies = {
     const advice = obstacle
       ? wordForVariables(describeSelfCutObstacle(name, obstacle), variables)
       : `Then set ${isSetByVariable(variables, 'RUNS_IN') ? 'RUNS_IN' : 'runsIn'} to say where the watchdog runs.`
-    return { text: `${restartByHand().text} ${advice}` }
+    return joinWords([restartByHand(), advice])
   },
   'protected-outlet': restartByHand,
   'identity-mismatch': say('Restart it by hand, and check its power device.'),
@@ -46,17 +43,15 @@ const LASTING_REMEDIES: Remedies = {
   'outlet-missing': checkOutlet,
   'outlet-name-mismatch': checkOutlet,
   'mapping-suspect': checkOutlet,
-  'cycle-limit': (target) => ({
-    text: 'Check its console. When the host is fixed,',
-    order: { kind: 'clear-lockout', target },
-  }),
+  'cycle-limit': (target) =>
+    adviseOrder('Check its console. When the host is fixed,', { kind: 'clear-lockout', target }),
   wedged: cycleOnRequest,
   'dry-run': cycleOnRequest,
   paused(host, state) {
     const isOwnPause = requestsForTarget(state, host).some(
       ({ target, goal }) => target === host && goal === 'hands-off',
     )
-    return { text: 'Restart it by hand, or', order: { kind: 'resume', target: isOwnPause ? host : '*' } }
+    return adviseOrder('Restart it by hand, or', { kind: 'resume', target: isOwnPause ? host : '*' })
   },
 }
 
@@ -100,12 +95,12 @@ function isProbedAtPveproxy({ policy }: State, host: string): boolean {
 }
 
 /** The probes cannot tell a dead web service from a lost system disk, but a login can. */
-function adviseOnWedgedNode(host: string, refusals: readonly Hold<GuardCode>[]): Advice {
+function adviseOnWedgedNode(host: string, refusals: readonly Hold<GuardCode>[]): Words {
   const guests = isSeenByPeers(refusals) ? 'It is still in its cluster, and its guests' : 'Its guests'
   const text = `${guests} may be running. Log in and run \`systemctl start pveproxy\`. If you cannot, or get I/O errors, reset it, which stops its guests:`
   return refusals.some(({ code }) => OUTLET_GUARDS.includes(code))
-    ? { text: `${text} use its reset or power button.` }
-    : { text, order: { kind: 'power-cycle', target: host } }
+    ? `${text} use its reset or power button.`
+    : adviseOrder(text, { kind: 'power-cycle', target: host })
 }
 
 /** Reports whether a probe gets no reply from the host on which the watchdog runs, and which must therefore be running. */
@@ -137,19 +132,19 @@ function adviseOnAddress(state: State, host: string): string {
 }
 
 /** Tells a person what to do about a dead host whose recovery these guards block. */
-export function adviseOnGuards(state: State, host: string, codes: readonly GuardCode[]): Advice {
+export function adviseOnGuards(state: State, host: string, codes: readonly GuardCode[]): Words {
   const ownHostAdvice = adviseOnOwnHost(state, host)
-  if (ownHostAdvice !== undefined) return { text: ownHostAdvice }
+  if (ownHostAdvice !== undefined) return ownHostAdvice
   const { wedgedRounds = 0, refusals = [], guestReply } = state.liveHosts[host] ?? {}
-  if (guestReply !== undefined && !codes.includes('cycle-limit')) return { text: adviseOnAddress(state, host) }
+  if (guestReply !== undefined && !codes.includes('cycle-limit')) return adviseOnAddress(state, host)
   const mayLackPveproxy = isSeenByPeers(refusals) || (codes.includes('wedged') && isProbedAtPveproxy(state, host))
   if (wedgedRounds > 0 && mayLackPveproxy && !codes.includes('cycle-limit')) return adviseOnWedgedNode(host, refusals)
   const remedy = Object.entries(REMEDIES).find(([code]) => codes.includes(code as GuardCode))?.[1]
-  return remedy?.(host, state) ?? { text: 'Check its console, and restart it by hand if it hangs.' }
+  return remedy?.(host, state) ?? 'Check its console, and restart it by hand if it hangs.'
 }
 
-export function adviseOnLockout(state: State, host: string): Advice {
-  return withPreface(state.hosts[host]?.lockout?.sentence ?? '', adviseOnGuards(state, host, ['cycle-limit']))
+export function adviseOnLockout(state: State, host: string): Words {
+  return joinWords([state.hosts[host]?.lockout?.sentence ?? '', adviseOnGuards(state, host, ['cycle-limit'])])
 }
 
 const isPastReboot = (presence: Presence | undefined) =>
@@ -171,13 +166,13 @@ export function formatReasons(state: State, host: string, codes: readonly GuardC
 }
 
 /** Gives the reasons and the remedy. Unlike the guards' own messages, the text has no countdown that could go stale. */
-export function adviseOnBlockedHost(state: State, host: string, codes: readonly GuardCode[]): Advice {
+export function adviseOnBlockedHost(state: State, host: string, codes: readonly GuardCode[]): Words {
   if (codes.includes('host-alive') && !codes.includes('wedged') && state.liveHosts[host]?.guestReply === undefined)
-    return { text: 'It has begun to respond again. Check its console if it is not up soon.' }
+    return 'It has begun to respond again. Check its console if it is not up soon.'
   const ownHostAdvice = adviseOnOwnHost(state, host)
-  if (ownHostAdvice !== undefined) return { text: ownHostAdvice }
+  if (ownHostAdvice !== undefined) return ownHostAdvice
   const lockout = codes.includes('cycle-limit') ? state.hosts[host]?.lockout : undefined
-  if (lockout !== undefined) return withPreface(lockout.sentence, adviseOnGuards(state, host, codes))
+  if (lockout !== undefined) return joinWords([lockout.sentence, adviseOnGuards(state, host, codes)])
   const reason =
     codes.includes('shut-down') && findPresence(state, host)?.doubt === 'stayed-off'
       ? describeFailedStart(state, host)
@@ -186,5 +181,5 @@ export function adviseOnBlockedHost(state: State, host: string, codes: readonly 
           host,
           codes.filter((code) => code !== 'host-alive'),
         )}.`
-  return withPreface(reason, adviseOnGuards(state, host, codes))
+  return joinWords([reason, adviseOnGuards(state, host, codes)])
 }

@@ -14,6 +14,7 @@ import type { GuestApplications } from '../state/features/applications.ts'
 import type { GuestMonitorState, GuestRecoveryPolicy } from '../state/features/guests.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
+import { action, type Words, words } from '../words.ts'
 import { hasMissedPings, isHalted, isSuspect, isUnresponsive, stalledMs } from './activity.ts'
 import { hasAnsweredInThisRun, listConfirmed, listWatched } from './applications/health.ts'
 import { listApplicationSigns } from './life-signs.ts'
@@ -122,16 +123,23 @@ export function findHangBlocker({ vmid }: Pick<GuestModel, 'vmid'>, { hang }: Al
   return hang === 'in-boot' ? { code: 'wrong-state', sentence } : undefined
 }
 
+const PRESS_RESET = action({
+  order: 'reset',
+  text: 'press “Reset VM” in the watchdog’s web UI',
+  lead: 'press',
+  onPage: 'press “Reset VM” here',
+})
+
 /** Says how the owner can reset a hung VM. It leaves the button out if `blocker` would refuse that. */
 export function adviseOnReset(
   guest: GuestModel,
   model: ClusterModel,
   monitor: GuestMonitorState,
   blocker = findClusterResetBlocker(guest, model),
-): string {
+): Words {
   const { vmid, node } = guest
-  const button = blocker === undefined ? 'close any console and press “Reset VM” in the watchdog’s web UI, or ' : ''
+  const button = blocker === undefined ? words`close any console and ${PRESS_RESET}, or ` : ''
   const unlock = hasLeftoverLock(guest, model) ? `${formatUnlockCommand(guest)} && ` : ''
   const resume = isHalted(monitor) ? ` && qm resume ${vmid}` : ''
-  return `If it stays hung, ${button}run \`${unlock}qm reset ${vmid}${resume}\` on ${node}.`
+  return words`If it stays hung, ${button}run \`${unlock}qm reset ${vmid}${resume}\` on ${node}.`
 }

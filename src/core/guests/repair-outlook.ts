@@ -4,6 +4,7 @@ import { getGrantedPrivileges } from '../cluster/granted-privileges.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { isStatusFromLastBoot } from '../cluster/node-times.ts'
 import type { ReadinessFacts } from '../cluster/readiness-facts.ts'
+import type { Hold } from '../codes.ts'
 import type { LossCause, RepairOutlook } from '../state/features/guest-repairs.ts'
 import type { State } from '../state/types.ts'
 import { isExcludedFromRecovery } from './recover.ts'
@@ -46,10 +47,10 @@ export function predictRepair(
       reason: `${repair.hold.sentence} Make sure that guest is stopped before you start this one.`,
     }
   if (repair?.hold?.lasting)
-    return { kind: PASSING_REFUSALS.includes(repair.hold.code) ? 'held' : 'refused', reason: repair.hold.sentence }
-  const reason =
-    (purpose === 'guest-repair' ? describeExclusion(guest) : undefined) ??
-    describeMissingPrivilege(guest, cause, privileges)
+    return { kind: PASSING_REFUSALS.includes(repair.hold.code) ? 'held' : 'refused', ...toReason(repair.hold) }
+  const exclusion = purpose === 'guest-repair' ? findExclusion(guest) : undefined
+  if (exclusion !== undefined) return { kind: 'refused', ...toReason(exclusion) }
+  const reason = describeMissingPrivilege(guest, cause, privileges)
   if (reason !== undefined) return { kind: 'refused', reason }
   const target = { cluster, ...getHoldTarget() }
   // A follower shows what the leader will do.
@@ -69,13 +70,20 @@ export function predictRepair(
     state.liveHosts[target.host ?? '']?.refusals.some(({ code }) => code === 'shut-down')
   )
     return { kind: 'held', reason: `${guest.node} may have been shut down on purpose.` }
-  const hasFailed = repair?.attempt.lastError !== undefined
-  return { kind: 'expected', reason: hasFailed ? 'It gives up after about half an hour.' : repair?.hold?.sentence }
+  if (repair?.attempt.lastError !== undefined)
+    return { kind: 'expected', reason: 'It gives up after about half an hour.' }
+  return { kind: 'expected', ...toReason(repair?.hold) }
 }
 
-function describeExclusion(guest: GuestModel): string | undefined {
-  if (isExcludedFromRecovery(guest)) return 'It has the tag no-recover or maintenance.'
-  return guest.lock === undefined || guest.lock === 'backup' ? undefined : `It is locked (${guest.lock}).`
+const toReason = (hold: Hold | undefined): Pick<RepairOutlook, 'reason' | 'isLocked'> => ({
+  reason: hold?.sentence,
+  ...(hold?.code === 'locked' && { isLocked: true }),
+})
+
+function findExclusion(guest: GuestModel): Hold | undefined {
+  if (isExcludedFromRecovery(guest)) return { code: 'excluded', sentence: 'It has the tag no-recover or maintenance.' }
+  const { lock } = guest
+  return lock === undefined || lock === 'backup' ? undefined : { code: 'locked', sentence: `It is locked (${lock}).` }
 }
 
 function describeMissingPrivilege({ vmid }: GuestModel, cause: LossCause, privileges: OutlookInputs['privileges']) {

@@ -1,14 +1,37 @@
 import { parseJsonObject } from '../json.ts'
 
+type OldFinding = {
+  readonly holds: boolean
+  readonly sentence: string
+  readonly facts?: { readonly guestTitle?: string; readonly details?: string; readonly whyNoRestart?: string }
+}
 type OldAlertRow = {
   readonly name: string
   readonly subject: string
   readonly fired?: { readonly summary: string }
-  readonly raised?: { readonly holds: boolean; readonly sentence: string; readonly facts?: object }
+  readonly raised?: OldFinding
+}
+
+export function upgradeAlertRow(old: OldAlertRow): object {
+  const row = addFacts(old)
+  return row.raised === undefined ? row : { ...row, raised: splitFinding(row.raised) }
+}
+
+/** Up to 0.10.0, the sentence of a finding included the facts that repeat parts of it. */
+export function splitFinding(finding: OldFinding): object {
+  const { sentence, facts } = finding
+  if (facts === undefined) return finding
+  const { details, whyNoRestart } = facts
+  const found = sentence.replace(` ${details}`, '').replace(whyNoRestart ?? '', '')
+  return {
+    ...finding,
+    sentence: found,
+    facts: { ...facts, ...(whyNoRestart && { whyNoRestart: whyNoRestart.trim() }) },
+  }
 }
 
 /** Up to 0.2.0, the facts of an alert were only in its sentence. */
-export function upgradeAlertRow(row: OldAlertRow): object {
+function addFacts(row: OldAlertRow): OldAlertRow {
   const { name, subject, fired, raised } = row
   const shortened =
     fired === undefined ? row : { ...row, fired: { ...fired, summary: shortenGuestNames(fired.summary) } }

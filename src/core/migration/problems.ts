@@ -7,6 +7,7 @@ type OldCause = {
   readonly planned?: boolean
   readonly outageMs?: number
   readonly detail?: string
+  readonly advice?: object
 }
 type OldEnding = {
   readonly atMs: number
@@ -31,7 +32,9 @@ export type FindAlert = (id: number) => { readonly name: string; readonly summar
 
 /** Converts the record of an open or a past problem. */
 export function upgradeProblem(old: OldProblem, findAlert: FindAlert): object {
-  const problem = { ...old, cause: upgradeCause(old.cause) }
+  // The advice of a cause repeated its action.
+  const { advice: _, ...cause } = old.cause
+  const problem = { ...old, cause: upgradeCause(cause) }
   return upgradeRings(addApplicationNames(upgradeEnding(problem), findAlert))
 }
 

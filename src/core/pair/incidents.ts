@@ -1,8 +1,9 @@
 import type { AlertRecord } from '../alert-catalog/built-in-types.ts'
+import { type AlertText, addAfterword, toAlertText } from '../alert-catalog/text.ts'
 import type { AlertUpdate, Incident } from '../alert-catalog/types.ts'
 import { buildFiringUpdate, buildResolvedUpdate } from '../alerts/own/build-update.ts'
 import { findAlertCondition } from '../alerts/own/catalog.ts'
-import { AlertContext, getRaisedAlertDescription } from '../alerts/own/condition.ts'
+import { AlertContext } from '../alerts/own/condition.ts'
 import { Draft } from '../state/draft.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
@@ -24,12 +25,12 @@ function firingSharedAlerts({ alerts }: State) {
 }
 
 /** Only the former leader had the description. It can be built again if this instance sees the same condition. */
-function describeInherited(state: State, record: AlertRecord, now: Instant): string {
+function describeInherited(state: State, record: AlertRecord, now: Instant): AlertText {
   const context = new AlertContext(new Draft(state, now), state, true)
   const condition = findAlertCondition(record.name)?.condition
   return condition?.evaluate(context, record.subject, record) === 'holds'
-    ? condition.describe(context, record.subject, record)
-    : getRaisedAlertDescription(record)
+    ? toAlertText(condition.describe(context, record.subject, record))
+    : { finding: record.raised?.sentence ?? '' }
 }
 
 /** A leader that lived this long after an alert fired has sent its notification, or has it in its own queue. */
@@ -50,7 +51,10 @@ export function raiseInheritedAlerts(state: State, openIncidents: readonly Incid
     .map(({ fired, record }) =>
       buildFiringUpdate(
         fired,
-        `${describeInherited(state, record, now)} This alert was already firing when this instance became the leader.`.trim(),
+        addAfterword(
+          describeInherited(state, record, now),
+          'This alert was already firing when this instance became the leader.',
+        ),
       ),
     )
 }

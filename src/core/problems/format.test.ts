@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest'
-import { formatPastSummary, mergeGuestDescriptions, stripClusterName, stripTitlePrefix } from './format.ts'
+import { formatAlertText } from '../alert-catalog/text.ts'
+import { words } from '../words.ts'
+import { formatPastSummary, mergeGuestTexts, stripClusterName, stripTitlePrefix } from './format.ts'
 import type { ProblemAlert } from './types.ts'
 
 const alert = (fields: Partial<ProblemAlert>): ProblemAlert => ({
   ...{ fingerprint: '', labels: {}, severity: 'warning', status: 'resolved', startsMs: 0 },
-  ...{ summary: 'Any words', description: '', ...fields },
+  ...{ summary: 'Any words', text: { finding: '' }, ...fields },
 })
 
 test.each([
@@ -34,26 +36,31 @@ test('a text without its title begins with a capital, unless it begins with a na
   ])
 })
 
+const merge = (alerts: readonly ProblemAlert[]) => mergeGuestTexts(alerts).map((text) => formatAlertText(text))
+const inNoJob = (guestTitle: string) => ({ guestTitle, text: { finding: words`${[{ guestTitle }]} is in no job.` } })
+
 test('guests that share a sentence are listed by VMID, whichever node reported first', () => {
   const alerts = [1000, 105, 101].map((vmid) =>
-    alert({ labels: { guest: `qemu/${vmid}` }, guestTitle: `vm (${vmid})`, description: `vm (${vmid}) is in no job.` }),
+    alert({ labels: { guest: `qemu/${vmid}` }, ...inNoJob(`vm (${vmid})`) }),
   )
-  expect(mergeGuestDescriptions(alerts)).toEqual(['Each of vm (101), vm (105) and vm (1000) is in no job.'])
+  expect(merge(alerts)).toEqual(['Each of vm (101), vm (105) and vm (1000) is in no job.'])
 })
 
 test('guests share a sentence only if it says the same about each', () => {
   const failed = (guestTitle: string, place: string, reason: string) =>
     alert({
       guestTitle,
-      description: `The last backup of ${guestTitle} on ${place} failed: ${reason}.`,
-      sharedDescription: `The last backup of ${guestTitle} to nas failed: ${reason}.`,
+      text: {
+        finding: words`The last backup of ${[{ guestTitle }]} on ${place} failed: ${reason}.`,
+        sharedFinding: words`The last backup of ${[{ guestTitle }]} to nas failed: ${reason}.`,
+      },
     })
   expect(
-    mergeGuestDescriptions([
+    merge([
       failed('a (1)', 'pve1 (to nas, 02:10)', 'full'),
       failed('b (2)', 'pve2 (to nas, 02:14)', 'locked'),
       failed('c (3)', 'pve2 (to nas, 02:20)', 'full'),
-      ...['d (4)', 'e (5)'].map((guestTitle) => alert({ guestTitle, description: `${guestTitle} is in no job.` })),
+      ...['d (4)', 'e (5)'].map((guestTitle) => alert(inNoJob(guestTitle))),
     ]),
   ).toEqual([
     'The last backup of a (1) and c (3) to nas failed: full.',

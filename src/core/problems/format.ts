@@ -1,6 +1,8 @@
 import type { BuiltInAlertName } from '../alert-catalog/names.ts'
+import { type AlertText, formatAlertText } from '../alert-catalog/text.ts'
 import { capitalize, formatDurationText, formatShortList } from '../format.ts'
 import { MINUTE_MS } from '../time.ts'
+import { forEachGuest, mapStrings, type Words } from '../words.ts'
 import type { ProblemAlert } from './types.ts'
 
 /** Returns a sentence such as `Power-cycling it (1 of 5), back in about 12 min.` */
@@ -66,28 +68,34 @@ export function splitTitle(text: string): { readonly title?: string; readonly li
 const OPENING_WORD_PATTERN = /^(?:an?|the|its?|no|there|they|this) /
 
 /** Removes `title` from the beginning of `text`, so that a message does not repeat its title. */
-export function stripTitlePrefix(text: string, title: string): string {
-  const isRepeated = text.startsWith(title) && /^(?:[:.] |\.?$)/.test(text.slice(title.length))
-  return isRepeated ? text.slice(title.length + 2).replace(OPENING_WORD_PATTERN, capitalize) : text
+export function stripTitlePrefix<Text extends Words>(text: Text, title: string): Text | string {
+  const strip = (opening: string) => {
+    const isRepeated = opening.startsWith(title) && /^(?:[:.] |\.?$)/.test(opening.slice(title.length))
+    return isRepeated ? opening.slice(title.length + 2).replace(OPENING_WORD_PATTERN, capitalize) : opening
+  }
+  return mapStrings(text, (part, index) => (index === 0 ? strip(part) : part)) as Text | string
 }
 
 const getVmid = ({ labels }: ProblemAlert) => Number(labels.guest?.split('/').at(-1) ?? 0)
 
-/** Returns the alerts' descriptions. Those that differ only in their guest become one that lists the guests by VMID. */
-export function mergeGuestDescriptions(alerts: readonly ProblemAlert[]): readonly string[] {
-  const describe = ({ description, summary }: ProblemAlert) => description || `${summary}.`
-  const withGuests = (alert: ProblemAlert, guests: string) => {
-    const text = alert.sharedDescription ?? describe(alert)
-    return alert.guestTitle
-      ? text.replace(alert.guestTitle, (_, at) => (at === 0 ? `Each of ${guests}` : guests))
-      : text
-  }
-  return [...Map.groupBy(alerts, (alert) => withGuests(alert, '')).values()].flatMap((group) => {
+/** Returns the alerts' texts. Those that differ only in their guest become one that lists the guests by VMID. */
+export function mergeGuestTexts(alerts: readonly ProblemAlert[]): readonly AlertText[] {
+  return [...Map.groupBy(alerts, (alert) => formatAlertText(wordForGuests(alert, ''))).values()].flatMap((group) => {
     const guests = listGuestTitles(group.toSorted((a, b) => getVmid(a) - getVmid(b)))
     return group
       .slice(0, 1)
-      .map((first) => (guests.length > 1 ? withGuests(first, formatNameList(guests)) : describe(first)))
+      .map((first) => (guests.length > 1 ? wordForGuests(first, formatNameList(guests)) : getTextOrSummary(first)))
   })
+}
+
+export const hasText = ({ text }: Pick<ProblemAlert, 'text'>) => formatAlertText(text) !== ''
+
+const getTextOrSummary = (alert: ProblemAlert): AlertText =>
+  hasText(alert) ? alert.text : { finding: `${alert.summary}.` }
+
+function wordForGuests(alert: ProblemAlert, guests: string): AlertText {
+  const text = getTextOrSummary(alert)
+  return alert.guestTitle ? { ...text, finding: forEachGuest(text.sharedFinding ?? text.finding, guests) } : text
 }
 
 export function listGuestTitles(alerts: readonly Pick<ProblemAlert, 'guestTitle'>[]): readonly string[] {

@@ -1,14 +1,16 @@
 import type { Stake } from '../alert-catalog/built-in-types.ts'
 import type { BuiltInAlertName } from '../alert-catalog/names.ts'
+import type { AlertText } from '../alert-catalog/text.ts'
 import type { AlertSeverity, Incident, Labels } from '../alert-catalog/types.ts'
 import type { Excuse } from '../assessment/types.ts'
 import type { ClusterContext } from '../checks/frame/check.ts'
 import type { ClusterModel } from '../cluster/model-types.ts'
 import type { AbsenceKind } from '../cluster/storage-absences.ts'
-import type { Advice } from '../guards/advice.ts'
+import type { AdvisedOrder } from '../guards/advice.ts'
 import type { RebootVerdict } from '../reboots/types.ts'
 import type { State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
+import type { Words } from '../words.ts'
 
 /**
  * The kinds of problem. The less obvious ones are:
@@ -70,13 +72,9 @@ export type ProblemAlert = {
   readonly serverAbsence?: AbsenceKind
   readonly status: Incident['status']
   readonly summary: string
-  readonly description: string
-  /** The description as a value, if it is the advice for a blocked host. */
-  readonly advice?: Advice
+  readonly text: AlertText
   /** The display name of the alert's guest, such as `web1 (100)`. */
   readonly guestTitle?: string
-  /** The description to use if other guests have the same one. See `AlertFacts.sharedSentence`. */
-  readonly sharedDescription?: string
   readonly guestState?: GuestState
   /** True if the guest's start waits for something that the owner may be able to change, such as a share. */
   readonly isHeldUp?: boolean
@@ -92,8 +90,6 @@ export type ProblemAlert = {
   readonly isLastingRelapse?: boolean
   /** The names of the applications that it reports. */
   readonly applicationNames?: readonly string[]
-  /** The technical end of the description, which a long message leaves out. */
-  readonly details?: string
   /** Set if the owner has allowed a restart of the application's guest, and the watchdog sees a reason against it. */
   readonly isRestartWithheld?: true
   /** Set while the alert announces an action that the owner can still cancel. */
@@ -126,13 +122,11 @@ export type ProblemBase = {
   readonly severity: AlertSeverity
   readonly planned: boolean
   readonly title: string
-  readonly detail?: string
+  readonly detail?: string | AlertText
   readonly doing?: string
   readonly due?: ExpectedEvent
   /** Tells the operator what to do, or why the watchdog will not act. If set, the problem needs an operator. */
-  readonly action?: string
-  /** `action` as a value, if it is the advice for a blocked host. */
-  readonly advice?: Advice
+  readonly action?: Words
   readonly sinceMs: number
   readonly host?: string
   readonly cluster?: string
@@ -148,6 +142,8 @@ export type Problem = ProblemBase & {
   readonly kind: ProblemKind
   readonly status: ProblemStatus
   readonly needsPerson: boolean
+  /** The order with which `action` ends, if the problem has a button for it, and the words before that. */
+  readonly advice?: { readonly text: string; readonly order: AdvisedOrder }
   readonly consequences: readonly Consequence[]
   /** The guests that the problem reports as down, such as `main/qemu/100`. */
   readonly downGuests?: string[]

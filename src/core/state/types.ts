@@ -3,6 +3,7 @@ import type { ObservedAlertName } from '../alert-catalog/table.ts'
 import type { InboxItem } from '../alert-catalog/types.ts'
 import type { EventCode, GuardCode, Hold, Severity } from '../codes.ts'
 import type { ClockStep, Instant } from '../time.ts'
+import type { Words } from '../words.ts'
 import type { ApplicationRecord, FirstScanRecord } from './features/applications.ts'
 import type { ActionResult, PlanAction } from './features/cluster-actions.ts'
 import type { DependencyMap } from './features/dependencies.ts'
@@ -705,7 +706,7 @@ export type Input =
       readonly labels?: Readonly<Record<string, string>>
       readonly facts?: AlertFacts
       /** A message that says why the alert is firing or why it was resolved. It never contains a secret. */
-      readonly sentence: string
+      readonly sentence: Words
     }
   | { readonly kind: 'service-changes'; readonly changes: readonly ServiceChange[] }
   | MultiInstanceInput

@@ -39,11 +39,16 @@ const CLEAN_STOP = {
 }
 const HOST_STOP = { ...CLEAN_STOP, ...keep('by', 'isReported', 'releasedAt', 'repliedAt', 'hasRejoined') }
 const RECOVERY_TIMES = keep('noticeMs', 'bootMs', 'readyMs', 'downMs', 'drainMs', 'returnMs')
+const PHRASE = { ...codes('order'), ...keys('target'), ...text('text', 'lead', 'onPage', 'guestTitle') }
+const WORDS = (phrase: unknown) => (typeof phrase === 'string' ? 'text' : PHRASE)
 const ALERT_FACTS = {
   ...keys('hosts'),
-  ...text('guestTitle', 'sharedSentence'),
+  ...text('guestTitle'),
+  sharedSentence: WORDS,
   ...keep('forMs', 'orderFailedMs'),
-  ...text('firstStep', 'details', 'whyNoRestart'),
+  firstStep: WORDS,
+  details: WORDS,
+  whyNoRestart: WORDS,
   serial: 'serial',
   smartdMessages: 'omit',
   occurrenceId: 'omit',
@@ -344,7 +349,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     name: 'alert',
     subject: 'key',
     fired: { ...keep('startsMs'), ...text('summary'), fingerprint: 'id', labels: () => ALERT_LABELS },
-    raised: { ...keep('holds'), ...text('sentence'), labels: () => ALERT_LABELS, facts: ALERT_FACTS },
+    raised: { ...keep('holds'), sentence: WORDS, labels: () => ALERT_LABELS, facts: ALERT_FACTS },
   },
   upsUnits: {
     ...keep('supply', 'since', 'lastReplyAt', 'restoredAt', 'low', 'fsd', 'chargePercent', 'runtimeMs', 'tells'),
@@ -748,7 +753,7 @@ export const INPUT_FIELDS: { readonly [Kind in Input['kind']]: Rule<Extract<Inpu
   observed: {
     ...keep('kind', 'name', 'holds'),
     ...keys('subject'),
-    ...text('sentence'),
+    sentence: WORDS,
     labels: () => ALERT_LABELS,
     facts: ALERT_FACTS,
   },

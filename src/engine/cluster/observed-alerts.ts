@@ -1,3 +1,4 @@
+import { formatFinding } from '../../core/alert-catalog/text.ts'
 import { findGravityChange, withoutBriefFaults } from '../../core/alert-catalog/worsening.ts'
 import { FIRST_READINGS_MS } from '../../core/alerts/own/lifecycle.ts'
 import { CHECK_ALERTS, isCheckAlert } from '../../core/checks/catalog.ts'
@@ -71,7 +72,10 @@ export class AlertConditionReporter {
       const previous = this.#reported.get(key)
       const mustResend = this.#keysToResend.delete(key)
       if (finding.holds) {
-        const isUnchanged = previous?.sentence === finding.sentence && previous.facts?.forMs === finding.facts?.forMs
+        const isUnchanged =
+          previous !== undefined &&
+          formatFinding(previous) === formatFinding(finding) &&
+          previous.facts?.forMs === finding.facts?.forMs
         const stored = this.#deps.alerts()[key]?.raised
         const hasNewGravity = stored !== undefined && findGravityChange(stored.facts, finding.facts) !== undefined
         if (!isUnchanged) this.#reported.set(key, { ...finding, since: previous?.since ?? this.#deps.clock.now() })
@@ -105,13 +109,13 @@ export class AlertConditionReporter {
    */
   #followText(finding: AlertObservation): boolean {
     const key = keyOf(finding)
-    const stored = this.#deps.alerts()[key]?.raised?.sentence ?? finding.sentence
-    if (stored === finding.sentence || withoutDurations(stored) === withoutDurations(finding.sentence)) {
+    const [stored, found] = [formatFinding(this.#deps.alerts()[key]?.raised ?? finding), formatFinding(finding)]
+    if (stored === found || withoutDurations(stored) === withoutDurations(found)) {
       this.#newTexts.delete(key)
       return false
     }
     const now = this.#deps.clock.now()
-    const words = withoutFigures(finding.sentence)
+    const words = withoutFigures(found)
     const known = this.#newTexts.get(key)
     const since = known?.words === words ? known.since : now
     this.#newTexts.set(key, { words, since })

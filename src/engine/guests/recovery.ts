@@ -53,6 +53,7 @@ import { failure } from '../../core/result.ts'
 import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
 import type { GuestMonitorState, RecordedReset } from '../../core/state/features/guests.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
+import { formatWords, joinWords, markGuest, type Words, words } from '../../core/words.ts'
 import type { GuestOrderPreview, OrderGate } from '../../ports/guest-orders.ts'
 import type { OrderResponse } from '../../ports/updates.ts'
 import type { ApplicationTracker } from './applications/tracker.ts'
@@ -75,6 +76,10 @@ function describeRefusal(guest: GuestModel, { code, sentence }: Hold): Hold {
 }
 
 const toPurpose = ({ record }: GuestMonitorState) => (record.resetOrderedAt ? 'guest-order' : 'guest-recovery')
+
+type HangReport = Pick<Hold, 'code'> & Pick<AlertFacts, 'firstStep' | 'hang'> & { readonly sentence: Words }
+
+const markGuestWithNode = (guest: GuestModel) => words`${markGuest(guest)} on ${guest.node}`
 
 /** Resets hung and panicked VMs when the core decides to or an operator orders it, and raises an alert for those that stay hung. */
 export class GuestRecovery {
@@ -231,9 +236,10 @@ export class GuestRecovery {
     const facts = this.#getAlertFacts(guest)
     const orderFailedMs = Math.round(record.resetOrderedAt.wallMs + ORDERED_BOOT_MS)
     if (isBootingAfterOrder(record, model.at) || facts?.orderFailedMs === orderFailedMs) return
-    const sentence = `The reset of ${formatGuestWithNode(guest)} has not helped within ${formatDurationText(ORDERED_BOOT_MS)}. Open its console: it may be stuck in its boot. ${adviseOnReset(guest, model, guestState)}`
-    this.#tracks.report(guest, { code: 'guest-hung', sentence })
-    this.#setHungAlert(guest.id, true, sentence, { ...facts, orderFailedMs })
+    const sentence = words`The reset of ${markGuestWithNode(guest)} has not helped within ${formatDurationText(ORDERED_BOOT_MS)}.`
+    const firstStep = words`Open its console: it may be stuck in its boot. ${adviseOnReset(guest, model, guestState)}`
+    this.#tracks.report(guest, { code: 'guest-hung', sentence: formatWords(joinWords([sentence, firstStep])) })
+    this.#setHungAlert(guest.id, true, sentence, { ...facts, firstStep, orderFailedMs })
   }
 
   #getAlertFacts({ id }: GuestModel): AlertFacts | undefined {
@@ -380,19 +386,22 @@ export class GuestRecovery {
     const reason = findReportOnlyReason(guest, this.#deps.recovery())
     if (reason === undefined) return
     const blocker = checkOtherHungVms({ guest, model, guestStates: this.#tracks.all, now: this.#deps.clock.now() })
-    const advice = `Check its storage and its console. ${adviseOnReset(guest, model, this.#tracks.getState(guest.id), blocker)}`
-    const sentence = `${formatGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. ${reason.sentence} ${advice}`
-    this.#raiseHungAlert(guest, { code: reason.code, sentence })
+    const firstStep = words`Check its storage and its console. ${adviseOnReset(guest, model, this.#tracks.getState(guest.id), blocker)}`
+    const sentence = words`${markGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. ${reason.sentence}`
+    this.#raiseHungAlert(guest, { code: reason.code, sentence, firstStep })
   }
 
   #reportUnusualHang(guest: GuestModel, hang: 'of-process' | 'in-boot'): void {
-    const name = formatGuestWithNode(guest)
-    const blocker = findHangBlocker(guest, { hang })?.sentence
-    const sentence =
+    const name = markGuestWithNode(guest)
+    const blocker = findHangBlocker(guest, { hang })?.sentence ?? ''
+    const [sentence, firstStep] =
       hang === 'of-process'
-        ? `The QEMU process of ${name} has stopped responding, and nothing in the VM replies. ${blocker}`
-        : `${name} is hung: ${this.#describeHang(guest)}. ${blocker} If it stays hung, run \`qm reset ${guest.vmid}\` on ${guest.node}.`
-    this.#raiseHungAlert(guest, { code: hang, sentence, hang })
+        ? [words`The QEMU process of ${name} has stopped responding, and nothing in the VM replies.`, blocker]
+        : [
+            words`${name} is hung: ${this.#describeHang(guest)}. ${blocker}`,
+            `If it stays hung, run \`qm reset ${guest.vmid}\` on ${guest.node}.`,
+          ]
+    this.#raiseHungAlert(guest, { code: hang, sentence, firstStep, hang })
   }
 
   #assess(guest: GuestModel) {
@@ -408,30 +417,32 @@ export class GuestRecovery {
 
   #reportBlockedReset(guest: GuestModel, { code, sentence }: Hold, reset?: RecordedReset): void {
     const stallCause = reset && 'stallCause' in reset.evidence ? reset.evidence.stallCause : undefined
-    const advice = adviseOnReset(guest, this.#deps.model(), this.#tracks.getState(guest.id), stallCause)
+    const firstStep = adviseOnReset(guest, this.#deps.model(), this.#tracks.getState(guest.id), stallCause)
     const hang = PASSING_HOLDS.includes(code) ? 'awaits-reset' : undefined
-    const text = `${formatGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. It will not be reset${hang ? ' yet' : ''}. ${sentence} (Reason code: ${code}) ${advice}`
-    this.#raiseHungAlert(guest, { code, sentence: text, hang }, reset)
+    const text = words`${markGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. It will not be reset${hang ? ' yet' : ''}. ${sentence} (Reason code: ${code})`
+    this.#raiseHungAlert(guest, { code, sentence: text, firstStep, hang }, reset)
   }
 
-  #raiseHungAlert(
-    guest: GuestModel,
-    { code, sentence, hang }: Hold & Pick<AlertFacts, 'hang'>,
-    reset?: RecordedReset,
-  ): void {
+  #raiseHungAlert(guest: GuestModel, { code, sentence, firstStep, hang }: HangReport, reset?: RecordedReset): void {
     if (this.#reportedReasons.get(guest.id)?.code === code) return
     // The alert is open, and `#followOrder` reports what becomes of the order.
     if (this.#tracks.getState(guest.id).record.resetOrderedAt !== undefined) return
     this.#reportedReasons.set(guest.id, { code, reportedAt: this.#deps.clock.now() })
     const facts =
       reset?.heldBy === 'dry-run' ? { spared: [formatGuestName(guest)], basis: describeResetBasis(reset) } : undefined
-    this.#tracks.report(guest, { code: 'guest-hung', sentence, facts, reset })
+    this.#tracks.report(guest, {
+      code: 'guest-hung',
+      sentence: formatWords(joinWords([sentence, firstStep])),
+      facts,
+      reset,
+    })
     const now = this.#deps.clock.now()
     const outageMs = Math.round(now.wallMs - measureHangMs(this.#tracks.getState(guest.id), now))
     this.#setHungAlert(guest.id, true, sentence, {
       guestTitle: formatGuestName(guest),
       outageMs,
       orderFailedMs: 0,
+      firstStep,
       hang,
     })
   }
@@ -456,12 +467,12 @@ export class GuestRecovery {
     }
   }
 
-  #describeEndOfHang(id: string, guest: GuestModel | undefined): string {
+  #describeEndOfHang(id: string, guest: GuestModel | undefined): Words {
     if (guest === undefined)
       return `${findHang(this.#deps.alerts(), this.#tracks.keyOf(id))?.guestTitle ?? `VM ${id}`} no longer exists.`
     // The VM may run again before this is sent, so the sentence reports its stop in the past tense.
     const outcome = guest.running === false ? 'was stopped, which ended its hang' : 'is no longer considered hung'
-    return `${formatGuestName(guest)} ${outcome}.`
+    return words`${markGuest(guest)} ${outcome}.`
   }
 
   #isNoLongerHung(id: string, { guests, sections }: ClusterModel): boolean {
@@ -481,7 +492,7 @@ export class GuestRecovery {
     )
   }
 
-  #setHungAlert(id: string, isFiring: boolean, sentence: string, facts?: AlertFacts): void {
+  #setHungAlert(id: string, isFiring: boolean, sentence: Words, facts?: AlertFacts): void {
     this.#deps.dispatch({
       kind: 'observed',
       name: 'ProxmoxGuestHung',

@@ -9,6 +9,7 @@ import { failure } from '../../core/result.ts'
 import type { Command } from '../../core/state/features/power.ts'
 import type { Decision, Input, State } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
+import { formatWords } from '../../core/words.ts'
 import {
   type Leadership,
   type LeadershipCheckResult,
@@ -175,7 +176,7 @@ export class LeadershipCoordinator implements Leadership, PairControl {
     const { alerts, policy } = this.#deps.state()
     const row = alerts[`${name}/${subject}`]
     const isFiring = sentence !== undefined
-    const stored = row?.raised?.sentence ?? ''
+    const stored = formatWords(row?.raised?.sentence ?? '')
     const hasNewMessage =
       isFiring && (row?.state === 'pending' ? stored !== sentence : withoutFigures(stored) !== withoutFigures(sentence))
     if (

@@ -1,6 +1,7 @@
 import { type ProblemReport, SEVERITY_TONE, type TimelineRow } from '../../api/page.ts'
-import { rewordForPage } from '../../api/text/on-page.ts'
+import { formatAlertText, joinAlertText } from '../../core/alert-catalog/text.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
+import { hasText } from '../../core/problems/format.ts'
 import { findLingeringAlerts, toProblemAlert } from '../../core/problems/grouping/alerts.ts'
 import { alertToCause } from '../../core/problems/grouping/causes.ts'
 import { findCorrelationRule } from '../../core/problems/grouping/correlation-rules.ts'
@@ -10,6 +11,7 @@ import type { Cause, ProblemContext } from '../../core/problems/grouping/types.t
 import { getFirstMs, listParts, toProblemKind } from '../../core/problems/grouping/types.ts'
 import type { ProblemAlert } from '../../core/problems/types.ts'
 import { describeSettling } from '../../core/problems/wording/problem.ts'
+import { isSameWords, PAGE } from '../../core/words.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { currentClusters } from '../views/cluster-models.ts'
 import { buildProblemLink } from '../views/problem-rows.ts'
@@ -73,7 +75,6 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
   )
   return {
     ...state,
-    lines: state.lines.map(rewordForPage),
     id: state.ended === undefined ? (listParts(cause)[0] ?? cause).id : undefined,
     link: buildProblemLink({ ...cause, kind: toProblemKind(cause), runbook: linked.name?.toLowerCase() }),
     guests: (await buildGuestList(daemon)).guests.filter(({ id }) => guestIds.has(id)),
@@ -105,7 +106,7 @@ function describeMute(alerts: readonly ProblemAlert[]): string {
 function describeState(
   cause: Cause,
   { ending, goneMs, key, members = [] }: Partial<ProblemRecord> = {},
-  { name, description, status, startsMs, endsMs = startsMs }: ProblemAlert,
+  { name, text, status, startsMs, endsMs = startsMs }: ProblemAlert,
   alerts: readonly ProblemAlert[],
 ): Pick<ProblemReport, 'tone' | 'title' | 'lines' | 'ended'> {
   if (ending !== undefined) {
@@ -122,10 +123,16 @@ function describeState(
   }
   const { title, detail, severity } = cause
   const loaded = members.flatMap(({ id, role }) => alerts.flatMap((alert) => (alert.id === id ? { alert, role } : [])))
-  const lines = [goneMs === undefined ? (detail ?? []) : `${describeSettling(cause, loaded)}.`].flat()
+  const lines =
+    goneMs !== undefined
+      ? [`${describeSettling(cause, loaded)}.`]
+      : detail === undefined
+        ? []
+        : [formatAlertText(detail, PAGE)]
   // The cause does not say why one of its consequences, such as a backup, has failed.
   const isConsequence = key !== undefined && status === 'firing' && findCorrelationRule(name)?.role === 'effect'
-  if (isConsequence && description !== '' && !detail?.includes(description)) lines.push(description)
+  const isNews = hasText({ text }) && !isSameWords(joinAlertText(text), detail && joinAlertText(detail))
+  if (isConsequence && isNews) lines.push(formatAlertText(text, PAGE))
   const open = { tone: SEVERITY_TONE[severity], title, lines }
   if (key !== undefined || status === 'firing') return open
   return { ...open, ended: endsMs, ...(status === 'resolved' && { tone: 'ok', title: `Resolved: ${title}` }) }

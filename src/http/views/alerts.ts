@@ -10,10 +10,12 @@ import type {
   NotificationChannel,
   Silence as SilenceView,
 } from '../../api/alerts.ts'
+import { joinAlertText } from '../../core/alert-catalog/text.ts'
 import type { Delivery, Incident, Silence } from '../../core/alert-catalog/types.ts'
 import { describeIgnoreRule, findIgnorableSubject } from '../../core/alerts/routing/ignoring.ts'
 import { isIgnoreRule } from '../../core/alerts/routing/muting.ts'
 import type { Instant } from '../../core/time.ts'
+import { formatOnlyForPage } from '../../core/words.ts'
 import {
   type AlertingStatus,
   type ChannelStatus,
@@ -41,6 +43,7 @@ export function toAlertResponse(incident: Incident, now: Instant): Alert {
     fingerprint,
     labels: { ...labels },
     annotations: { ...annotations },
+    descriptionOnPage: formatOnlyForPage(incident.text && joinAlertText(incident.text)),
     link,
     started: pastTimeFromWallMs(incident.startsMs, now),
     ended: mapDefined(incident.endsMs, (ms) => pastTimeFromWallMs(ms, now)),

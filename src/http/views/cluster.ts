@@ -9,6 +9,7 @@ import type {
 } from '../../api/cluster.ts'
 import type { SiteProblem } from '../../api/values.ts'
 import type { CheckAlertName } from '../../core/alert-catalog/names.ts'
+import { formatFinding } from '../../core/alert-catalog/text.ts'
 import { collectDeclarations } from '../../core/checks/catalog.ts'
 import type { ClusterContext } from '../../core/checks/frame/check.ts'
 import { listActiveFindings } from '../../core/checks/frame/evaluate.ts'
@@ -275,7 +276,7 @@ function findClusterProblems(model: ClusterModel): SiteProblem[] {
     )
     const messages = listActiveFindings(evaluation, context)
       .filter(({ subject }) => evaluation.alert.forMs <= SHORT_ALERT_DELAY_THRESHOLD_MS || firing.has(subject))
-      .map(({ sentence }) => sentence)
+      .map((finding) => formatFinding(finding))
     const omittedCount = messages.length - MAX_LISTED_NAMES
     const visibleMessages =
       omittedCount > 1

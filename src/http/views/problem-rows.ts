@@ -2,7 +2,6 @@ import { type Action, type AlertRow, type ProblemRow, SEVERITY_TONE, type Tone }
 import type { PowerRequest } from '../../api/power.ts'
 import type { Problem } from '../../api/problems.ts'
 import type { Status } from '../../api/status.ts'
-import { rewordForPage } from '../../api/text/on-page.ts'
 import { DEFAULT_REASON } from '../../api/text/power.ts'
 import { getShownSeverity } from '../../api/text/status.ts'
 import { isApplicationAlert } from '../../core/alert-catalog/guest-conditions.ts'
@@ -32,14 +31,13 @@ export function buildProblemRows(
   // That its node is offline would only repeat the title of a failed host.
   const offlineAlerts = new Set<unknown>(alerts.flatMap(({ id, name }) => (isAlert(name, 'PveNodeOffline') ? id : [])))
   return status.problems.map((problem) => {
-    const { id, kind, planned, title, detail, doing, due, acknowledgedBy, silenced, runbook } = problem
+    const { id, kind, planned, title, doing, due, acknowledgedBy, silenced, runbook } = problem
     const alert = alerts.find((row) => row.id === problem.alerts[0])
     // Ignoring applies to one subject. If several have this alert, each is ignored on the problem's own screen.
     const isShared = alerts.some((row) => row !== alert && row.name === alert?.name && problem.alerts.includes(row.id))
-    const withoutTitle = (text: string | undefined) =>
-      text && rewordForPage(stripTitlePrefix(text, stripFinalPeriod(title)))
-    const { text, order } = problem.advice ?? {}
-    const action = order === undefined ? problem.action : `${text} use the “${BUTTON_LABELS[order.kind]}” button.`
+    const withoutTitle = (text: string | undefined) => text && stripTitlePrefix(text, stripFinalPeriod(title))
+    const { order } = problem.advice ?? {}
+    const { detail = problem.detail, action = problem.action } = problem.onPage ?? {}
     return {
       ...{ id, kind, planned, title: stripFinalPeriod(title), doing, acknowledgedBy, silenced, runbook },
       // Omit the detail for a failed host, because the host's own screen shows its probe results.
@@ -117,13 +115,6 @@ function collectApplicationActions(
 
 function listDistinct<Offer extends { readonly name: string }>(offers: readonly Offer[]): Offer[] {
   return [...new Map(offers.map((offer) => [offer.name, offer])).values()].slice(0, MAX_ALERT_REMEDIES)
-}
-
-const BUTTON_LABELS: Readonly<Record<AdvisedOrder['kind'], string>> = {
-  'turn-on': 'Turn on',
-  'power-cycle': 'Power-cycle',
-  'clear-lockout': 'Clear lockout',
-  resume: 'Resume',
 }
 
 function toAction({ kind, target }: AdvisedOrder): Action {

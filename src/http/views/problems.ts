@@ -2,7 +2,11 @@ import type { AlertRow } from '../../api/page.ts'
 import type { Problem } from '../../api/problems.ts'
 import { createTimeFormatter } from '../../api/text/format.ts'
 import { isAlert } from '../../core/alert-catalog/names.ts'
+import { joinAlertText } from '../../core/alert-catalog/text.ts'
+import type { AdvisedOrder } from '../../core/guards/advice.ts'
 import { listProblems } from '../../core/problems/list.ts'
+import type { Problem as ListedProblem } from '../../core/problems/types.ts'
+import { formatOnlyForPage, formatWords, PAGE } from '../../core/words.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { currentClusters, getCheckContext } from './cluster-models.ts'
 import { futureTimeFromWallMs, mapDefined, pastTimeFromWallMs } from './timestamps.ts'
@@ -34,11 +38,31 @@ export function listProblemViews(daemon: Daemon, watched = currentClusters(daemo
   )
   return problems.map(({ sinceMs, due, consequences, alerts, ...problem }) => ({
     ...problem,
+    ...formatTexts(problem),
     due: mapDefined(due, ({ what, atMs }) => ({ what, at: futureTimeFromWallMs(Math.round(atMs), now) })),
     consequences: [...consequences],
     since: pastTimeFromWallMs(Math.round(sinceMs), now),
     alerts: [...alerts],
   }))
+}
+
+const BUTTON_LABELS: Readonly<Record<AdvisedOrder['kind'], string>> = {
+  'turn-on': 'Turn on',
+  'power-cycle': 'Power-cycle',
+  'clear-lockout': 'Clear lockout',
+  resume: 'Resume',
+}
+
+function formatTexts({ action, advice, ...problem }: Pick<ListedProblem, 'detail' | 'action' | 'advice'>) {
+  const detail = problem.detail && joinAlertText(problem.detail)
+  const { order } = advice ?? {}
+  const button = order && { order: order.kind, target: order.target, name: `the “${BUTTON_LABELS[order.kind]}” button` }
+  const onPage = { detail: formatOnlyForPage(detail), action: formatOnlyForPage(action, { ...PAGE, button }) }
+  return {
+    detail: detail && formatWords(detail),
+    action: action && formatWords(action),
+    onPage: (onPage.detail ?? onPage.action) === undefined ? undefined : onPage,
+  }
 }
 
 /** Returns the firing alerts. On error it returns an empty list, so that the caller can still list other problems. */

@@ -4,6 +4,7 @@ import { isRecord } from '../../core/json.ts'
 import { failure } from '../../core/result.ts'
 import type { AlertRows, InboxRow } from '../../ports/alert-store.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
+import { alertTextSchema } from '../words-schema.ts'
 import { type AlertSql, clampPageSize, type DecodeFailure, isStringRecord, parseJsonColumn, type Row } from './sql.ts'
 
 /** Adds one row to the inbox inside the caller's transaction. `json` must come from `encodeInboxItems`. */
@@ -47,6 +48,7 @@ const inboxItemsSchema = z.array(
       fingerprint: z.string(),
       labels: labelsSchema,
       annotations: labelsSchema,
+      text: alertTextSchema.optional(),
       severity: z.enum(ALERT_SEVERITIES),
       startsMs: z.number(),
       endsMs: z.number().optional(),

@@ -6,8 +6,9 @@ import {
   type TimelineEntry,
   type TimelineKind,
 } from '../../core/alert-catalog/types.ts'
-import { isRecord } from '../../core/json.ts'
+import { isRecord, parseJson } from '../../core/json.ts'
 import type { AlertRows, IncidentQuery, WithoutId } from '../../ports/alert-store.ts'
+import { alertTextSchema } from '../words-schema.ts'
 import {
   type AlertSql,
   clampPageSize,
@@ -31,6 +32,7 @@ const COLUMNS = [
   'severity',
   'labels',
   'annotations',
+  'text',
   'extra',
   'link',
   'starts_ms',
@@ -140,6 +142,7 @@ function toColumnValues(incident: WithoutId<Incident>): SQLInputValue[] {
     incident.severity,
     JSON.stringify(labels),
     JSON.stringify(incident.annotations),
+    incident.text === undefined ? null : JSON.stringify(incident.text),
     incident.extra === undefined ? null : JSON.stringify(incident.extra),
     orNull(incident.link),
     incident.startsMs,
@@ -173,6 +176,7 @@ function decodeIncident(row: Row): Incident | DecodeFailure {
     severity: decodeEnum(ALERT_SEVERITIES, row.severity, 'critical'),
     labels: labels.value,
     annotations: annotations.value,
+    ...optionalField('text', decodeText(row)),
     ...optionalField('extra', extra.value),
     ...optionalField('link', row.link as string | null),
     startsMs: row.starts_ms as number,
@@ -183,6 +187,11 @@ function decodeIncident(row: Row): Incident | DecodeFailure {
     told: row.told === 1,
     ...optionalField('remindAtMs', row.remind_at_ms as number | null),
   }
+}
+
+/** An incident whose parts are damaged still has its description. */
+function decodeText({ text }: Row): Incident['text'] {
+  return typeof text === 'string' ? alertTextSchema.safeParse(parseJson(text)).data : undefined
 }
 
 function decodeAcknowledgement(row: Row): Incident['acknowledged'] {

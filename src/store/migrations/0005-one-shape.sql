@@ -4,3 +4,6 @@ alter table event rename column intent to operation;
 alter table silence add column is_ignore_rule integer not null default 0;
 -- The JSON of the risk that an ignore rule accepts.
 alter table silence add column risk text;
+
+-- The JSON of the parts of a built-in alert's description.
+alter table incident add column text text;

@@ -1,6 +1,5 @@
 import type { CheckResult } from '../../api/checks.ts'
 import { formatByteSize, formatTimeUntil } from '../../api/text/format.ts'
-import { rewordForPage } from '../../api/text/on-page.ts'
 import { formatApproximateAge, serverNow } from '../data/live.ts'
 import { Card } from './card.tsx'
 import { useFetch } from './fetch.tsx'
@@ -68,7 +67,7 @@ function CheckCard({ check }: { check: CheckResult }) {
   const notes = [
     ...findings.map((finding) => ({
       tone: getFindingTone(finding),
-      text: `${finding.sentence} ${finding.suppressedBy ?? rewordForPage(finding.firstStep)}`,
+      text: `${finding.sentence} ${finding.suppressedBy ?? finding.firstStepOnPage ?? finding.firstStep}`,
     })),
     ...unwatched.map(({ node, what, why }) => ({
       tone: 'unknown' as const,

@@ -7,7 +7,6 @@ import {
   listOtherAnnotations,
 } from '../../api/text/alerts.ts'
 import { formatLocalTime } from '../../api/text/format.ts'
-import { rewordForPage } from '../../api/text/on-page.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { linkTo } from '../data/route.ts'
 import { DefinitionList } from '../parts/card.tsx'
@@ -74,9 +73,9 @@ function Summary({ report, overview }: { report: AlertReport; overview: Overview
       <p class="dim">
         Alert {id}: {describeAlertStatus(alert)}
       </p>
-      {describeAlertDetails(report).map((text) => (
+      {describeAlertDetails(report, alert.descriptionOnPage).map((text) => (
         <p key={text} class="prose">
-          <InlineText text={rewordForPage(text)} />
+          <InlineText text={text} />
         </p>
       ))}
       <div class="row">

@@ -1,6 +1,5 @@
 import { applyUpdate, PAGE_PATHS } from '../../../src/api/page.ts'
 import { describeAlertDetails } from '../../../src/api/text/alerts.ts'
-import { rewordForPage } from '../../../src/api/text/on-page.ts'
 import type { Message, MessageAlert } from '../../../src/core/alerts/message.ts'
 import { createSocketApp } from '../../../src/http/apps.ts'
 import { createBaseApp } from '../../../src/http/base-app.ts'
@@ -20,8 +19,14 @@ const VISITOR = { callerName: 'web:anna', mayRead: true, mayAct: true, canReadRe
 function showInBrowser(report, alertReports, findings): Reading[] {
   return [
     ['problem screen', report.lines.join(LINE_BREAK)],
-    ...alertReports.map((each) => ['alert screen', describeAlertDetails(each).map(rewordForPage).join(LINE_BREAK)]),
-    ...findings.map((each) => ['checks', `${each.sentence} ${each.suppressedBy ?? rewordForPage(each.firstStep)}`]),
+    ...alertReports.map((each) => [
+      'alert screen',
+      describeAlertDetails(each, each.alert.descriptionOnPage).join(LINE_BREAK),
+    ]),
+    ...findings.map((each) => [
+      'checks',
+      `${each.sentence} ${each.suppressedBy ?? each.firstStepOnPage ?? each.firstStep}`,
+    ]),
   ]
 }
 

@@ -124,7 +124,7 @@ function computeIncidentStartMs(last: Incident | undefined, startsMs: number): n
 
 /** Updates an incident that is already firing. Only an increase in severity triggers a new notification. */
 function updateFiringIncident(firing: Incident, update: AlertUpdate, nowMs: number): IncidentChange {
-  const { severity, annotations, labels, link, extra } = update
+  const { severity, annotations, text, labels, link, extra } = update
   const incident: Incident = {
     ...firing,
     // An external source may have reported a built-in alert before the watchdog raised it. Change the source to `own`
@@ -132,6 +132,7 @@ function updateFiringIncident(firing: Incident, update: AlertUpdate, nowMs: numb
     source: update.source === 'own' ? 'own' : firing.source,
     severity,
     annotations,
+    text,
     labels,
     ...(link === undefined ? {} : { link }),
     ...(extra === undefined ? {} : { extra }),
@@ -164,7 +165,7 @@ function applyResolvedUpdate(
   }
   if (belongsToEarlierIncident(update, endsMs, firing)) return []
   const resolvedMs = Math.max(firing.startsMs, endsMs)
-  const { annotations, link } = update
+  const { annotations, text, link } = update
   return [
     {
       incident: {
@@ -174,6 +175,7 @@ function applyResolvedUpdate(
         // Keep the annotations of the firing alert, because sources other than Prometheus send none when an alert
         // resolves.
         annotations: { ...firing.annotations, ...annotations },
+        text,
         ...(link === undefined ? {} : { link }),
         updatedMs: nowMs,
       },

@@ -1,3 +1,4 @@
+import type { AlertText } from '../../alert-catalog/text.ts'
 import type {
   AlertEvent,
   AlertEventKind,
@@ -29,7 +30,7 @@ export function isStoredIncident(incident: Incident | NewIncident): incident is 
 
 /** Creates an incident for an alert that has not been seen before. */
 export function newIncident(update: AlertUpdate, status: Incident['status'], nowMs: number): NewIncident {
-  const { fingerprint, source, severity, labels, annotations, link, extra, startsMs } = update
+  const { fingerprint, source, severity, labels, annotations, text, link, extra, startsMs } = update
   return {
     fingerprint,
     source,
@@ -37,6 +38,7 @@ export function newIncident(update: AlertUpdate, status: Incident['status'], now
     severity,
     labels,
     annotations,
+    text,
     link,
     extra,
     startsMs,
@@ -126,6 +128,10 @@ export function getAlertSummary({ labels, annotations }: LabelsAndAnnotations): 
   const name = getTrimmedValue(labels, 'alertname') || 'unnamed alert'
   const subject = SUBJECT_LABELS.map((label) => getTrimmedValue(labels, label)).find((value) => value !== '')
   return subject === undefined ? name : `${name} (${subject})`
+}
+
+export function getAlertText(incident: Pick<Incident, 'labels' | 'annotations' | 'text'>): AlertText {
+  return incident.text ?? { finding: getAlertDescription(incident) }
 }
 
 export function getAlertDescription({ annotations }: LabelsAndAnnotations): string {

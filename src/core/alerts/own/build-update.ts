@@ -1,10 +1,12 @@
 import type { AlertRecord } from '../../alert-catalog/built-in-types.ts'
 import type { BuiltInAlertName } from '../../alert-catalog/names.ts'
 import { buildRunbookLink } from '../../alert-catalog/table.ts'
+import { type AlertText, formatAlertText, toAlertText } from '../../alert-catalog/text.ts'
 import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
 import { checkAlertLabels } from '../../checks/catalog.ts'
 import { subjectLabels } from '../../checks/frame/labels.ts'
 import { OUTLET_PREFIX } from '../../power/arbiter.ts'
+import type { Words } from '../../words.ts'
 import { computeFingerprint } from '../fingerprint.ts'
 import { findAlertDefinition } from './catalog.ts'
 import type { AlertContext } from './condition.ts'
@@ -64,15 +66,18 @@ export type FiredAlert = NonNullable<AlertRecord['fired']>
 
 export function buildFiringUpdate(
   { labels, fingerprint, summary, startsMs }: FiredAlert,
-  description: string,
+  description: Words | AlertText,
 ): AlertUpdate {
+  const text = toAlertText(description)
+  const printed = formatAlertText(text)
   return {
     kind: 'alert',
     source: 'own',
     status: 'firing',
     fingerprint,
     labels,
-    annotations: buildAnnotations(labels.alertname as string, summary, description),
+    annotations: buildAnnotations(labels.alertname as string, summary, printed),
+    ...(text.finding !== printed && { text }),
     severity: severityOf(labels),
     startsMs,
   }
@@ -82,7 +87,7 @@ export function buildFiringUpdate(
  * Builds the update that resolves an alert, using the labels and start time that the alert fired with. The end time is
  * never before the start time, even if the clock was set back.
  */
-export function buildResolvedUpdate(fired: FiredAlert, description: string, endsMs: number): AlertUpdate {
+export function buildResolvedUpdate(fired: FiredAlert, description: Words, endsMs: number): AlertUpdate {
   return {
     ...buildFiringUpdate(fired, description),
     status: 'resolved',

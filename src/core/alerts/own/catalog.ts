@@ -1,12 +1,13 @@
 import type { AlertDefinition, AlertRecord, ObservedAlert } from '../../alert-catalog/built-in-types.ts'
 import type { BuiltInAlertName, CheckAlertName, OwnAlertName } from '../../alert-catalog/names.ts'
 import { DELIVERY_ALERTS, GUEST_ALERTS, INSTANCE_ALERTS, PREDICTION_ALERTS } from '../../alert-catalog/table.ts'
+import { type AlertText, toFindingText } from '../../alert-catalog/text.ts'
 import { CHECK_ALERTS, checkAlertSummary, type DeclaredAlert } from '../../checks/catalog.ts'
 import type { State } from '../../state/types.ts'
-import { type Condition, createExplicitCondition, getRaisedAlertDescription } from './condition.ts'
+import { formatWords, type Words, words } from '../../words.ts'
+import { type Condition, createExplicitCondition } from './condition.ts'
 import type { OwnAlert } from './declaration.ts'
 import { DEVICE_ALERTS } from './device-conditions.ts'
-import { withoutFirstStep } from './first-step.ts'
 import { GUEST_NOTICES } from './guest-notices.ts'
 import { HOST_ALERTS, RECOVERY_ALERTS } from './host-conditions.ts'
 import { HOST_NOTICES } from './host-notices.ts'
@@ -97,36 +98,31 @@ for (const [name, alert] of DECLARATIONS) {
   if (alert.kind === 'observed') register(name, createExplicitCondition(alert.summary, alert.resolution))
   else if (alert.kind !== 'notice') register(name, alert)
 }
-for (const [name, { firstStep }] of CHECK_ALERTS) {
+for (const [name, alert] of CHECK_ALERTS) {
   register(name, {
     ...createExplicitCondition(
       (subject, { guestTitle }) => checkAlertSummary(name, subject, guestTitle),
       'The problem is resolved.',
     ),
-    describe: ({ state }, _subject, record) =>
-      withoutOutdatedHold(describeWithFirstStep(record, firstStep), record, state),
+    describe: ({ state }, _subject, record) => describeCheckAlert(alert, record, state),
   })
 }
 
-function describeWithFirstStep(record: AlertRecord, usualStep: string): string {
-  const { firstStep = usualStep, details } = record.raised?.facts ?? {}
-  const sentence = ensureFullStop(withoutFirstStep(getRaisedAlertDescription(record), usualStep))
-  if (details === undefined || !sentence.endsWith(details)) return `${sentence} ${firstStep}`
-  return `${sentence.slice(0, -details.length)}${firstStep} ${details}`
+function describeCheckAlert({ firstStep, keepsAdvice }: DeclaredAlert, record: AlertRecord, state: State): AlertText {
+  const text = toFindingText(record.raised ?? { sentence: '' })
+  const remarks = isHoldOutdated(record, state) ? undefined : text.remarks
+  return { advice: firstStep, keepsAdvice, ...text, finding: ensureFullStop(text.finding), remarks }
 }
 
-/** The alert about an application is suppressed once its guest's restart is announced, and so keeps its earlier sentence. */
-function withoutOutdatedHold(description: string, { since, fired, raised }: AlertRecord, state: State): string {
-  const { whyNoRestart } = raised?.facts ?? {}
-  if (whyNoRestart === undefined || fired === undefined) return description
-  const { restart } = state.guestApplications[`${fired.labels.cluster}/${fired.labels.guest}`] ?? {}
-  const isOutdated = restart !== undefined && restart.announcedMs >= since.wallMs
-  return isOutdated ? description.replace(whyNoRestart, '') : description
+/** The alert about an application is suppressed once its guest's restart is announced, and so keeps its earlier facts. */
+function isHoldOutdated({ since, fired }: AlertRecord, state: State): boolean {
+  const { restart } = state.guestApplications[`${fired?.labels.cluster}/${fired?.labels.guest}`] ?? {}
+  return restart !== undefined && restart.announcedMs >= since.wallMs
 }
 
 /** Appends a period unless the text already ends with `.`, `!` or `?`. Error messages from Proxmox may lack one. */
-function ensureFullStop(text: string): string {
-  return /[.!?]$/.test(text) ? text : `${text}.`
+export function ensureFullStop(text: Words): Words {
+  return /[.!?]$/.test(formatWords(text)) ? text : words`${text}.`
 }
 
 /** Looks up an alert condition by name. Returns undefined for unknown names, which another version may have stored. */

@@ -1,5 +1,6 @@
 import type { AlertRecord, ConditionResult, ObservedAlert } from '../../alert-catalog/built-in-types.ts'
 import { toRecordKey } from '../../alert-catalog/names.ts'
+import { type AlertText, toFindingText } from '../../alert-catalog/text.ts'
 import { CLEAN_SHUTDOWN_GRACE_MS } from '../../cluster/clean-stops.ts'
 import { findTargetOperation, OUTLET_PREFIX } from '../../power/arbiter.ts'
 import { isManagedElsewhere } from '../../power/managed-elsewhere.ts'
@@ -14,6 +15,7 @@ import { getPolicyIndex } from '../../state/policy-index.ts'
 import { listOperations } from '../../state/rows.ts'
 import type { State } from '../../state/types.ts'
 import type { Instant } from '../../time.ts'
+import { formatWords, type Words } from '../../words.ts'
 
 /**
  * Defines when an alert fires and how it is described. The summary and description are built only when the alert is
@@ -29,7 +31,7 @@ export type Condition = {
   /** Returns the one-line summary, which stays the same until the alert resolves. */
   summary(context: AlertContext, subject: string, record: AlertRecord): string
   /** Describes why the alert fires and what is being done about it. */
-  describe(context: AlertContext, subject: string, record: AlertRecord): string
+  describe(context: AlertContext, subject: string, record: AlertRecord): Words | AlertText
   /** Reports whether `describe` applies to the present state. By default, it does while the condition holds. */
   canDescribe?(context: AlertContext, subject: string): boolean
   /** Set if `describe` quotes an event of the decision in which the alert fires, so that it cannot be called later. */
@@ -39,7 +41,7 @@ export type Condition = {
   /** Reports whether only a protection is at stake now, although the alert declares more. */
   isPrecaution?(state: State, subject: string): boolean
   /** Describes how the alert ended. */
-  describeResolution(context: AlertContext, subject: string, record: AlertRecord): string
+  describeResolution(context: AlertContext, subject: string, record: AlertRecord): Words
   /** Replaces the usual message for a result of `ended`, which says that the subject is no longer configured. */
   describeEnd?(subject: string): string
 }
@@ -55,7 +57,7 @@ export function isRaised(record: AlertRecord | undefined): boolean {
 }
 
 export function getRaisedAlertDescription(record: AlertRecord): string {
-  return record.raised?.sentence ?? ''
+  return formatWords(record.raised?.sentence ?? '')
 }
 
 /**
@@ -67,9 +69,8 @@ export function createExplicitCondition(summary: ObservedAlert['summary'], resol
     hasInputChanged: () => false,
     evaluate: (_context, _subject, record) => (isRaised(record) ? 'holds' : 'over'),
     summary: (_context, subject, { raised }) => summary(subject, raised?.facts ?? {}, raised?.labels ?? {}),
-    describe: (_context, _subject, record) => getRaisedAlertDescription(record),
-    describeResolution: (_context, _subject, record) =>
-      isRaised(record) ? resolution : getRaisedAlertDescription(record) || resolution,
+    describe: (_context, _subject, { raised }) => toFindingText(raised ?? { sentence: '' }),
+    describeResolution: (_context, _subject, record) => (!isRaised(record) && record.raised?.sentence) || resolution,
   }
 }
 

@@ -1,4 +1,5 @@
 import type { AlertRecord } from '../../alert-catalog/built-in-types.ts'
+import { formatAlertText, toAlertText } from '../../alert-catalog/text.ts'
 import type { Incident } from '../../alert-catalog/types.ts'
 import { Draft } from '../../state/draft.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
@@ -33,6 +34,6 @@ export function withCurrentDescription(incident: Incident, { state, now }: Momen
   const { subject } = record
   const isShown = condition.canDescribe?.(context, subject) ?? condition.evaluate(context, subject, record) === 'holds'
   if (!isShown) return incident
-  const description = withFlappingNote(condition.describe(context, subject, record), alert, record.flapping)
-  return { ...incident, annotations: { ...incident.annotations, description } }
+  const text = toAlertText(withFlappingNote(condition.describe(context, subject, record), alert, record.flapping))
+  return { ...incident, text, annotations: { ...incident.annotations, description: formatAlertText(text) } }
 }

@@ -3,7 +3,6 @@ import { MINUTE } from '../../checks/frame/check.ts'
 import { describeGuestReply } from '../../evidence/guest-replies.ts'
 import { describeEvidence } from '../../evidence/observe.ts'
 import { formatCount, formatDurationText, formatShortList } from '../../format.ts'
-import { formatAdvice } from '../../guards/advice.ts'
 import { wasCycleSuccessful } from '../../guards/power.ts'
 import { adviseOnGuards, adviseOnLockout, adviseOnOwnHost, isOwnHostOutOfReach } from '../../guards/remedies.ts'
 import { stormLimit, unresponsiveHostNames } from '../../guards/storm.ts'
@@ -14,6 +13,7 @@ import type { HostPolicy } from '../../state/policy.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
 import type { LiveHostState } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
+import { formatWords } from '../../words.ts'
 import type { AlertContext, Condition } from './condition.ts'
 import type { OwnAlert } from './declaration.ts'
 import { unmatchedHostCondition } from './host-unmatched.ts'
@@ -155,7 +155,7 @@ export const RECOVERY_ALERTS = {
         ? `${host} keeps failing, so the watchdog has stopped power-cycling it`
         : `Power cycles did not recover ${host}, so the watchdog has stopped trying`
     },
-    describe: ({ state }, host) => formatAdvice(adviseOnLockout(state, host)),
+    describe: ({ state }, host) => adviseOnLockout(state, host),
     describeResolution: (_context, host) => `The lockout has been cleared, so ${host} can be power-cycled again.`,
   },
   ProxmoxHostUnmatched: {
@@ -190,7 +190,7 @@ export const RECOVERY_ALERTS = {
     describe({ state }, host) {
       const now = state.liveHosts[host]
       const codes = now?.refusals.map(({ code }) => code) ?? []
-      return `${describeHostRecoveryBlockers(now)} ${formatAdvice(adviseOnGuards(state, host, codes))}`
+      return `${describeHostRecoveryBlockers(now)} ${formatWords(adviseOnGuards(state, host, codes))}`
     },
     describeResolution(context, host) {
       if (getHostState(context, host).now?.verdict === 'up') return `${host} is responding again.`

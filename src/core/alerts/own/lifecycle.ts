@@ -1,5 +1,6 @@
 import type { AlertDefinition, AlertFacts, AlertRecord, FlapDamping } from '../../alert-catalog/built-in-types.ts'
 import { toRecordKey } from '../../alert-catalog/names.ts'
+import { type AlertText, addAfterword, formatAlertText, toAlertText, toFindingText } from '../../alert-catalog/text.ts'
 import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
 import { findGravityChange, isWorse } from '../../alert-catalog/worsening.ts'
 import { isCheckAlert } from '../../checks/catalog.ts'
@@ -10,6 +11,7 @@ import type { HostPolicy } from '../../state/policy.ts'
 import { listRequests } from '../../state/rows.ts'
 import type { Event, State } from '../../state/types.ts'
 import { addMs, HOUR_MS, type Instant, MINUTE_MS } from '../../time.ts'
+import { formatWords, type Words } from '../../words.ts'
 import { computeFingerprint } from '../fingerprint.ts'
 import { buildAlertLabels, buildFiringUpdate, buildResolvedUpdate, isAlertDisabled } from './build-update.ts'
 import { type ConditionAlertName, findAlertCondition, type RegisteredCondition } from './catalog.ts'
@@ -56,7 +58,7 @@ export function raiseAlert(
   context: AlertContext,
   name: ConditionAlertName,
   subject: string,
-  sentence: string,
+  sentence: Words,
   labels?: Labels,
   facts?: AlertFacts,
 ): void {
@@ -70,10 +72,12 @@ export function raiseAlert(
   } else if (
     existing.raised?.holds !== true ||
     (existing.state === 'pending' &&
-      (existing.raised.sentence !== sentence || existing.raised.facts?.forMs !== facts?.forMs || change !== undefined))
+      (formatFound(existing.raised) !== formatFound(raised) ||
+        existing.raised.facts?.forMs !== facts?.forMs ||
+        change !== undefined))
   ) {
     context.draft.put('alerts', key, { ...existing, raised: withFirstOutage(existing, raised) })
-  } else if (change !== undefined || isNewText(name, existing.raised, sentence)) {
+  } else if (change !== undefined || isNewText(name, existing.raised, raised)) {
     // A firing alert keeps the other facts that decisions read.
     const known = existing.raised.facts ?? (change && facts)
     const kept = known && {
@@ -89,14 +93,18 @@ export function raiseAlert(
   }
 }
 
+type Raised = NonNullable<AlertRecord['raised']>
+
+const formatFound = (raised: Raised) => formatAlertText(toFindingText(raised))
+
 /** Each text costs a write. The checks limit their own, and for other alerts a new figure is not enough. */
-function isNewText(name: ConditionAlertName, stored: NonNullable<AlertRecord['raised']>, sentence: string): boolean {
-  if (isCheckAlert(name)) return stored.sentence !== sentence
-  return withoutFigures(stored.sentence) !== withoutFigures(sentence)
+function isNewText(name: ConditionAlertName, stored: Raised, raised: Raised): boolean {
+  const [before, now] = [formatFound(stored), formatFound(raised)]
+  return isCheckAlert(name) ? before !== now : withoutFigures(before) !== withoutFigures(now)
 }
 
 /** Marks the condition of an explicitly raised alert as false. `sentence` describes the resolution and may be empty. */
-export function clearAlert(context: AlertContext, name: ConditionAlertName, subject: string, sentence: string): void {
+export function clearAlert(context: AlertContext, name: ConditionAlertName, subject: string, sentence: Words): void {
   const existing = context.state.alerts[toRecordKey(name, subject)]
   if (existing?.raised?.holds !== true) return
   context.draft.put('alerts', existing.key, {
@@ -106,7 +114,7 @@ export function clearAlert(context: AlertContext, name: ConditionAlertName, subj
 }
 
 /** A flapping alert keeps the outage with which it fired, because that identifies its problem. */
-function withFirstOutage(record: AlertRecord, raised: NonNullable<AlertRecord['raised']>): AlertRecord['raised'] {
+function withFirstOutage(record: AlertRecord, raised: Raised): Raised {
   const outageMs = record.flapping ? record.raised?.facts?.outageMs : undefined
   return outageMs === undefined ? raised : { ...raised, facts: { ...raised.facts, outageMs } }
 }
@@ -238,7 +246,7 @@ function fireAlertWhenDue(
   transitions.fired.push(buildFiringUpdate(fired, withFlappingNote(description, registered.alert, flapping)))
   const { kind, severity } = registered.alert
   if (kind !== 'observed') return
-  context.draft.report('trouble-observed', description, {
+  context.draft.report('trouble-observed', formatAlertText(description), {
     severity: severity === 'emergency' ? 'critical' : severity,
     ...toEventSubject(context, labels),
   })
@@ -252,10 +260,17 @@ function toEventSubject(context: AlertContext, { host, cluster, node, guest }: L
 
 const getDamping = ({ flapDamping = USUAL_DAMPING }: AlertDefinition) => flapDamping
 
-export function withFlappingNote(description: string, alert: AlertDefinition, isFlapping = false): string {
-  if (!isFlapping) return description
+export function withFlappingNote(
+  text: Words | AlertText,
+  alert: AlertDefinition,
+  isFlapping = false,
+): Words | AlertText {
+  if (!isFlapping) return text
   const { afterEnds, cooldownMs } = getDamping(alert)
-  return `${description} It has flapped ${afterEnds} times within an hour, so it will keep firing until it has been stable for ${formatDurationText(cooldownMs)}.`
+  return addAfterword(
+    toAlertText(text),
+    `It has flapped ${afterEnds} times within an hour, so it will keep firing until it has been stable for ${formatDurationText(cooldownMs)}.`,
+  )
 }
 
 function isAlertFlapping(context: AlertContext, alert: AlertDefinition, { resolvedAt = [] }: AlertRecord): boolean {
@@ -297,11 +312,11 @@ function resolveAlert(
   context: AlertContext,
   registered: RegisteredCondition,
   record: AlertRecord,
-  description: string,
+  description: Words,
   transitions: AlertTransitions,
 ): void {
   if (registered.alert.kind === 'observed' && description !== '')
-    context.draft.report('trouble-over', description, toEventSubject(context, record.fired?.labels ?? {}))
+    context.draft.report('trouble-over', formatWords(description), toEventSubject(context, record.fired?.labels ?? {}))
   if (record.fired !== undefined) {
     transitions.ended.push(
       buildResolvedUpdate(record.fired, description, record.overSince?.wallMs ?? context.now.wallMs),

@@ -14,6 +14,7 @@ import type { BackupRun } from '../../cluster/types.ts'
 import { formatGuestName } from '../../format.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
 import { elapsedMs } from '../../time.ts'
+import { joinWords, markGuest, type Words, words } from '../../words.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import { findGuestById, guestResolutionMessage, nodeResolutionMessage } from '../frame/subjects.ts'
 import { computeLongestGapSeconds } from './calendar.ts'
@@ -69,10 +70,10 @@ export function listUnresolvedFailures(guest: GuestModel, context: ClusterContex
   )
 }
 
-export function describeFailedBackup(guest: GuestModel, backup: GuestBackup, context: ClusterContext): string {
+export function describeFailedBackup(guest: GuestModel, backup: GuestBackup, context: ClusterContext): Words {
   const { node, storage, startS, status } = backup
   const target = storage === undefined ? '' : ` (to ${storage}, ${formatNodeTime(context, node, startS)})`
-  return `The last backup of ${formatGuestName(guest)} on ${node}${target} failed: ${status || 'no reason was logged'}`
+  return words`The last backup of ${markGuest(guest)} on ${node}${target} failed: ${status || 'no reason was logged'}`
 }
 
 /**
@@ -229,13 +230,16 @@ const backupFailedAlert: CheckAlert = {
       const failures = listUnresolvedFailures(guest, context)
       return failures.slice(0, 1).map(({ node, endS, storage, status }) => ({
         subject: guest.id,
-        sentence: failures.map((failure) => describeFailedBackup(guest, failure, context)).join('; '),
+        sentence: joinWords(
+          failures.map((failure) => describeFailedBackup(guest, failure, context)),
+          '; ',
+        ),
         labels: { node },
         facts:
           failures.length > 1
             ? undefined
             : {
-                sharedSentence: `The last backup of ${formatGuestName(guest)}${storage ? ` to ${storage}` : ''} failed: ${status || 'no reason was logged'}`,
+                sharedSentence: words`The last backup of ${markGuest(guest)}${storage ? ` to ${storage}` : ''} failed: ${status || 'no reason was logged'}`,
               },
         suppressedBy: describeUnreadEnd(context, endS),
       }))
@@ -276,11 +280,12 @@ const backupFailedAlert: CheckAlert = {
       )(subject, context)
     }
     return guestResolutionMessage((name, { vmid, backupJob }) => {
-      if (getBackupIndex(context).byGuest.get(vmid)?.[0]?.ok === true) return `The last backup of ${name} succeeded.`
-      if (backupJob === 'disabled') return `The backup jobs for ${name} are disabled.`
+      if (getBackupIndex(context).byGuest.get(vmid)?.[0]?.ok === true)
+        return words`The last backup of ${name} succeeded.`
+      if (backupJob === 'disabled') return words`The backup jobs for ${name} are disabled.`
       if (backupJob === 'enabled')
-        return `The failed backup of ${name} is more than a day old, and no job is scheduled to retry it.`
-      return `${name} is not in any backup job, and its failed backup is more than a day old.`
+        return words`The failed backup of ${name} is more than a day old, and no job is scheduled to retry it.`
+      return words`${name} is not in any backup job, and its failed backup is more than a day old.`
     })(subject, context)
   },
 }
@@ -322,10 +327,10 @@ function listUnscheduledGuests({ model: { backups, guests } }: ClusterContext): 
   return guests.filter(({ backupJob, row }) => backupJob !== 'enabled' && isBackupExpected(row, backups?.value))
 }
 
-function describeUncoveredGuest(guest: GuestModel): string {
+function describeUncoveredGuest(guest: GuestModel): Words {
   if (guest.backupJob === undefined)
-    return `${formatGuestName(guest)} has no recent backup, and is not in any enabled backup job unless it is in a pool. The token needs Pool.Audit to see pools.`
-  return `${formatGuestName(guest)} is not in any ${guest.backupJob === 'disabled' ? 'enabled ' : ''}backup job.`
+    return words`${markGuest(guest)} has no recent backup, and is not in any enabled backup job unless it is in a pool. The token needs Pool.Audit to see pools.`
+  return words`${markGuest(guest)} is not in any ${guest.backupJob === 'disabled' ? 'enabled ' : ''}backup job.`
 }
 
 const isStoppedOnPurpose = (guest: GuestModel) => guest.running === false && shouldRun(guest) === false
@@ -372,10 +377,10 @@ const notBackedUpAlert: CheckAlert = {
         : 'There are no longer any guests that need a backup.'
     }
     return guestResolutionMessage((name, guest) => {
-      if (guest.backupJob === 'enabled') return `${name} is now in a backup job.`
-      if (!unscheduledGuests.includes(guest)) return `${name} is now exempt from backups.`
+      if (guest.backupJob === 'enabled') return words`${name} is now in a backup job.`
+      if (!unscheduledGuests.includes(guest)) return words`${name} is now exempt from backups.`
       return hasRegularBackups(guest, context)
-        ? `${name} has a recent backup.`
+        ? words`${name} has a recent backup.`
         : 'This guest is still not backed up. No backup job is enabled, so you will get one alert for all guests instead.'
     })(subject, context)
   },

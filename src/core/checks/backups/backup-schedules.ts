@@ -1,6 +1,7 @@
 import { NO_ALERT_TAG } from '../../cluster/backup-results.ts'
 import { formatGuestName, formatTruncatedList } from '../../format.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
+import { joinWords, markGuest, type Words, words } from '../../words.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
 import { buildMetricSamples, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 import {
@@ -47,19 +48,19 @@ function describeMissedJob(backups: readonly MissedBackup[], first: MissedBackup
 }
 
 /** Explains the missing backup of one guest. */
-export function describeMissedBackup(backup: MissedBackup, context: ClusterContext): string {
+export function describeMissedBackup(backup: MissedBackup, context: ClusterContext): Words {
   const { job, guest, lastGood, missedBackupDetails } = backup
   const since = lastGood && `has not been backed up since ${formatNodeTime(context, guest.node, lastGood.endS)}`
   const cause = missedBackupDetails.hasJobRun
     ? `ran on ${guest.node} but skipped this guest`
     : `did not run on ${guest.node}`
-  return `${formatGuestName(guest)} ${since ?? 'has no backup on record'}: job ${formatBackupJobName(job)} ${cause}.${describeDueTime(backup, context)}`
+  return words`${markGuest(guest)} ${since ?? 'has no backup on record'}: job ${formatBackupJobName(job)} ${cause}.${describeDueTime(backup, context)}`
 }
 
 function groupIntoFindings(
   backups: readonly MissedBackup[],
   getSubject: (backup: MissedBackup) => string,
-  describe: (backups: readonly MissedBackup[], first: MissedBackup) => string,
+  describe: (backups: readonly MissedBackup[], first: MissedBackup) => Words,
 ): Finding[] {
   return [...Map.groupBy(backups, getSubject)].flatMap(([subject, group]) =>
     group.slice(0, 1).map((first) => ({
@@ -133,7 +134,7 @@ const guestOverdueAlert: CheckAlert = {
     return groupIntoFindings(
       listMissedBackups(context).filter(isReported),
       ({ guest }) => guest.id,
-      (backups) => backups.map((backup) => describeMissedBackup(backup, context)).join(' '),
+      (backups) => joinWords(backups.map((backup) => describeMissedBackup(backup, context))),
     )
   },
   isKnown: areBackupStatesKnown(({ guest }) => guest.id),
@@ -142,8 +143,8 @@ const guestOverdueAlert: CheckAlert = {
       listExpectedBackups(context).flatMap(({ guest, state }) => (guest.id === subject ? state : [])),
     )
     return guestResolutionMessage((name) => {
-      if (states.has('failed')) return `The latest attempt to back up ${name} failed.`
-      return states.has('ok') ? `${name} has been backed up.` : `No backup of ${name} is currently due.`
+      if (states.has('failed')) return words`The latest attempt to back up ${name} failed.`
+      return states.has('ok') ? words`${name} has been backed up.` : words`No backup of ${name} is currently due.`
     })(subject, context)
   },
 }

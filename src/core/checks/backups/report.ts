@@ -1,4 +1,5 @@
 import type { GuestModel } from '../../cluster/model-types.ts'
+import { formatWords } from '../../words.ts'
 import type { ClusterContext } from '../frame/check.ts'
 import { describeFailedBackup, hasRegularBackups, listUnresolvedFailures } from './backup-results.ts'
 import { describeMissedBackup } from './backup-schedules.ts'
@@ -24,7 +25,7 @@ export function buildBackupReport(context: ClusterContext) {
         const duties = byGuest.get(guest) ?? []
         const failures = listUnresolvedFailures(guest, context)
         const sentences = [
-          ...failures.map((failure) => describeFailedBackup(guest, failure, context)),
+          ...failures.map((failure) => formatWords(describeFailedBackup(guest, failure, context))),
           ...duties.flatMap((backup) => describeBackupState(backup, failures.length > 0, context) ?? []),
         ]
         const state =
@@ -45,7 +46,8 @@ function describeBackupState(
   context: ClusterContext,
 ): string | undefined {
   const { missedBackupDetails, state, job, unknownReason } = backup
-  if (missedBackupDetails !== undefined) return describeMissedBackup({ ...backup, missedBackupDetails }, context)
+  if (missedBackupDetails !== undefined)
+    return formatWords(describeMissedBackup({ ...backup, missedBackupDetails }, context))
   return state === 'failed' && !hasOwnFailure ? `Job ${job.id} failed before it reached this guest.` : unknownReason
 }
 

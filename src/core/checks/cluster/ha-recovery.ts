@@ -1,10 +1,10 @@
 import { findLoss } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
-import { formatGuestName } from '../../format.ts'
 import { isCephDegradedCheck } from '../../placement/ceph.ts'
 import { explainFailedFailover, type Failover, isUnrecoverable, predictAllFailovers } from '../../placement/failover.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
+import { markGuest, type Words, words } from '../../words.ts'
 import { type Check, type ClusterContext, MINUTE } from '../frame/check.ts'
 import { findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 import { buildFailoverFacts, FAILOVER_READINGS } from './failover-readings.ts'
@@ -60,17 +60,19 @@ function findOutcome(context: ClusterContext, id: string): Failover['outcome'] |
 }
 
 /** Says why the alert no longer applies. Returns undefined without a prediction, as in the states `error` and `freeze`. */
-function describeEnd(context: ClusterContext, guest: GuestModel): string | undefined {
-  const name = formatGuestName(guest)
-  if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
+function describeEnd(context: ClusterContext, guest: GuestModel): Words | undefined {
+  const name = markGuest(guest)
+  if (isSilenced(guest)) return words`Alerts for ${name} are now silenced by a tag.`
   // The watchdog's own repair disables the guest for a moment.
   if (findLoss(context.evidence.guestRuns, guest)?.cause === 'ha-error') return undefined
   if (!isManagedByHa(guest) || (guest.ha?.requestState ?? 'started') !== 'started')
-    return `HA is no longer configured to keep ${name} running.`
+    return words`HA is no longer configured to keep ${name} running.`
   if (context.model.nodes.length < 2)
-    return `The failover of ${name} is no longer checked, because only one node is left.`
+    return words`The failover of ${name} is no longer checked, because only one node is left.`
   const outcome = findOutcome(context, guest.id)
-  return outcome && `HA ${outcome === 'restarts' ? 'should' : 'may'} now be able to restart ${name} on another node.`
+  return (
+    outcome && words`HA ${outcome === 'restarts' ? 'should' : 'may'} now be able to restart ${name} on another node.`
+  )
 }
 
 export const haRecovery: Check = {
@@ -94,7 +96,7 @@ export const haRecovery: Check = {
       findProblems: (context) =>
         unrecoverableGuests(context).map((failover) => ({
           subject: failover.guest.id,
-          sentence: `If ${failover.guest.node} fails, HA will not be able to restart ${formatGuestName(failover.guest)}: ${explainFailedFailover(failover)}.`,
+          sentence: words`If ${failover.guest.node} fails, HA will not be able to restart ${markGuest(failover.guest)}: ${explainFailedFailover(failover)}.`,
           suppressedBy:
             describeUnavailableNode(context, failover.guest) ?? storageOutageReason(context, failover.guest),
         })),
@@ -107,10 +109,9 @@ export const haRecovery: Check = {
         return !isFiring || describeEnd(context, guest) !== undefined
       },
       describeResolution: (id, context) =>
-        guestResolutionMessage((name, guest) => describeEnd(context, guest) ?? `The HA state of ${name} has changed.`)(
-          id,
-          context,
-        ),
+        guestResolutionMessage(
+          (name, guest) => describeEnd(context, guest) ?? words`The HA state of ${name} has changed.`,
+        )(id, context),
     },
   },
 }

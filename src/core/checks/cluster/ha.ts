@@ -1,8 +1,9 @@
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
 import type { HaService } from '../../cluster/types.ts'
-import { formatDurationText, formatGuestName } from '../../format.ts'
+import { formatDurationText } from '../../format.ts'
 import { elapsedMs, isReached } from '../../time.ts'
+import { action, markGuest, words } from '../../words.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import {
   buildMetricSamples,
@@ -40,12 +41,19 @@ function explainHaError(guest: GuestModel, context: ClusterContext): string {
   return `${quoteStartError(guest, context)} Its disk on ${local.storage} may still be on its former node: see the runbook.`
 }
 
+const PRESS_START = action({
+  order: 'start',
+  text: 'press Start in the watchdog’s web UI',
+  lead: 'press',
+  onPage: 'press Start here',
+})
+
 const haErrorAlert: CheckAlert = {
   severity: 'critical',
   stake: 'availability',
   subjectKind: 'guest',
   description: 'HA has given up on a service, which will remain unmanaged until an operator intervenes.',
-  firstStep: 'Fix the cause, then press Start in the watchdog’s web UI, or set its HA state to disabled, then started.',
+  firstStep: words`Fix the cause, then ${PRESS_START}, or set its HA state to disabled, then started.`,
   forMs: MINUTE,
   keepFiringMs: 0,
   summary: (subjectName) => `HA has given up on ${subjectName}`,
@@ -59,7 +67,7 @@ const haErrorAlert: CheckAlert = {
         return {
           subject,
           series: [{ service: sid, node }],
-          sentence: `HA has given up on ${formatGuestName(guest ?? { id: sid, name: '' })} on ${node} (state error).${hint}`,
+          sentence: words`HA has given up on ${markGuest(guest ?? { id: sid, name: '' })} on ${node} (state error).${hint}`,
           suppressedBy: guest && describePendingRepair(guest, context),
         }
       }),
@@ -69,7 +77,7 @@ const haErrorAlert: CheckAlert = {
     const guest = findGuestById(model, subject)
     return guest?.running !== true || hasRecovered('PveHaError', guest, context)
   },
-  describeResolution: guestResolutionMessage((name) => `HA no longer reports an error for ${name}.`),
+  describeResolution: guestResolutionMessage((name) => words`HA no longer reports an error for ${name}.`),
 }
 
 const haFencingAlert: CheckAlert = {
@@ -134,14 +142,14 @@ const haStuckAlert: CheckAlert = {
       const reason = explainStuckService(service, context)
       if (reason === undefined) return []
       const subject = haServiceIdToGuestId(service.sid)
-      const name = formatGuestName(findGuestById(context.model, subject) ?? { id: subject, name: '' })
+      const name = markGuest(findGuestById(context.model, subject) ?? { id: subject, name: '' })
       const suppressedBy =
         context.evidence.nodesExpectedDown?.includes(service.node) === true
           ? `${service.node} is in maintenance.`
           : undefined
-      return [{ subject, sentence: `HA cannot manage ${name}. ${reason}`, suppressedBy }]
+      return [{ subject, sentence: words`HA cannot manage ${name}. ${reason}`, suppressedBy }]
     }),
-  describeResolution: guestResolutionMessage((name) => `The HA state of ${name} has changed.`),
+  describeResolution: guestResolutionMessage((name) => words`The HA state of ${name} has changed.`),
 }
 
 /**

@@ -8,6 +8,7 @@ import type { ClusterModel } from '../../cluster/model-types.ts'
 import type { RequiredPrivilege } from '../../cluster/sections.ts'
 import type { Section } from '../../cluster/types.ts'
 import type { Instant } from '../../time.ts'
+import type { Words } from '../../words.ts'
 import type { NodePresence } from './node-presence.ts'
 import type { JournalReading, Reading, ReadingState } from './reading.ts'
 import type { Threshold, ThresholdTarget } from './thresholds.ts'
@@ -28,7 +29,7 @@ export type OpenAlert = {
   readonly firing: boolean
   /** When the alert was first raised. */
   readonly since?: Instant
-  readonly sentence?: string
+  readonly sentence?: Words
   readonly labels?: Labels
   readonly facts?: AlertFacts
 }
@@ -75,9 +76,9 @@ export type Finding = {
   readonly subject: string
   /**
    * The description shown to users. It must not contain elapsed times, because the text should change only when the
-   * problem changes.
+   * problem changes. A finding about one guest names it with `markGuest`.
    */
-  readonly sentence: string
+  readonly sentence: Words
   /** Additional labels that cannot be derived from the subject. */
   readonly labels?: Labels
   /** Stored with the alert, and returned by `open`. `guestTitle` is added automatically. */
@@ -99,7 +100,9 @@ export type CheckAlert<Context = ClusterContext> = Gravity & {
   /** The description of the alert in the reference documentation. */
   readonly description: string
   /** The first step for the operator, as a full sentence. */
-  readonly firstStep: string
+  readonly firstStep: Words
+  /** Set if the first step prevents the next failure, and so is given even while this one is being repaired. */
+  readonly keepsAdvice?: true
   /** How long a finding must last before the alert fires. */
   readonly forMs: number
   /** How long a finding must be absent before the alert resolves. */
@@ -136,7 +139,7 @@ export type CheckAlert<Context = ClusterContext> = Gravity & {
    */
   isKnown?(context: Context, subject: string): boolean
   /** Returns the message for a resolved alert. It says that the subject has recovered or is no longer checked. */
-  describeResolution(subject: string, context: Context): string
+  describeResolution(subject: string, context: Context): Words
 }
 
 export type Sample = { readonly labels?: Labels; readonly value: number }

@@ -7,6 +7,7 @@ import { SECTION_TABLE } from '../../cluster/sections.ts'
 import { formatGuestName } from '../../format.ts'
 import type { PowerPlanImpact } from '../../queries/plan-impact.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../../time.ts'
+import type { Words } from '../../words.ts'
 import { plannedAbsenceReason } from '../nodes/planned-downtime.ts'
 import type { AnyCheck, CheckAlert, CheckContext, ClusterContext, Finding, OpenAlert, SourceKind } from './check.ts'
 import { asClusterContext, qualifySubject } from './context.ts'
@@ -20,7 +21,7 @@ export type AlertObservation = {
   /** The subject, as `SOURCE` or `SOURCE/NAME`. */
   readonly subject: string
   readonly holds: boolean
-  readonly sentence: string
+  readonly sentence: Words
   readonly labels?: Labels
   readonly facts?: AlertFacts
 }
@@ -165,7 +166,12 @@ export function listActiveFindings(
   const firing = new Set(context.open(name).flatMap((openAlert) => (openAlert.firing ? [openAlert.subject] : [])))
   return [
     ...findings.filter(({ subject, suppressedBy }) => suppressedBy === undefined || firing.has(subject)),
-    ...unconfirmedAlerts.map(({ subject, sentence = '', labels }) => ({ subject, sentence, labels })),
+    ...unconfirmedAlerts.map(({ subject, sentence = '', labels, facts }) => ({
+      subject,
+      sentence,
+      labels,
+      facts: { details: facts?.details, whyNoRestart: facts?.whyNoRestart },
+    })),
   ]
 }
 

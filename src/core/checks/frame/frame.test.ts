@@ -11,6 +11,7 @@ import {
 import { pve3Dead } from '../../../../test/support/core/cluster/fixtures.ts'
 import { guest, NOW, storage } from '../../../../test/support/core/cluster/lab.ts'
 import { buildOpenAlert } from '../../../../test/support/core/cluster/run-checks.ts'
+import { formatWords } from '../../words.ts'
 import { ALL_CHECKS, CHECK_ALERTS, collectDeclarations } from '../catalog.ts'
 import { runningGuestsCheck } from '../guests/guest-down.ts'
 import { storageSpace } from '../storage/storage-full.ts'
@@ -287,7 +288,7 @@ describe('the declarations', () => {
 
   it('every alert says in whole sentences what it means and what to do first', () => {
     const lacking = [...CHECK_ALERTS].filter(
-      ([, { description, firstStep }]) => !description.endsWith('.') || !firstStep.endsWith('.'),
+      ([, { description, firstStep }]) => !description.endsWith('.') || !formatWords(firstStep).endsWith('.'),
     )
     expect(lacking.map(([name]) => name)).toEqual([])
   })

@@ -1,5 +1,7 @@
 import { highestSeverity } from '../../alert-catalog/severity.ts'
+import { formatFinding } from '../../alert-catalog/text.ts'
 import type { AlertSeverity } from '../../alert-catalog/types.ts'
+import { formatOnlyForPage, formatWords } from '../../words.ts'
 import { findBlindSpots } from './blind-spots.ts'
 import type { AnyCheck, CheckContext, CheckRow, CheckState } from './check.ts'
 import { asClusterContext } from './context.ts'
@@ -11,6 +13,7 @@ type FindingView = {
   readonly subject: string
   readonly sentence: string
   readonly firstStep: string
+  readonly firstStepOnPage?: string
   readonly suppressedBy?: string
 }
 
@@ -24,10 +27,16 @@ export function buildCheckResult({ kind, context, alerts }: SourceCheckResults, 
       const activeSet = new Set(activeFindings)
       const suppressedFindings = evaluated.findings.filter((finding) => !activeSet.has(finding))
       return [...activeFindings.map((finding) => ({ ...finding, suppressedBy: undefined })), ...suppressedFindings].map(
-        ({ subject, sentence, suppressedBy, facts }): FindingView => ({
-          ...{ alert, subject, sentence, suppressedBy },
-          ...{ severity: definition.severity, firstStep: facts?.firstStep ?? definition.firstStep },
-        }),
+        (finding): FindingView => {
+          const { subject, suppressedBy } = finding
+          const advice = finding.facts?.firstStep ?? definition.firstStep
+          return {
+            ...{ alert, subject, suppressedBy, severity: definition.severity },
+            sentence: formatFinding(finding),
+            firstStep: formatWords(advice),
+            firstStepOnPage: formatOnlyForPage(advice),
+          }
+        },
       )
     })
   const failing = findings.filter(({ suppressedBy }) => suppressedBy === undefined)

@@ -4,7 +4,7 @@ import type { Labels } from '../../alert-catalog/types.ts'
 import { type AssessedGuest, assessGuest, isWaived, listTroubledGuests } from '../../assessment/assess.ts'
 import { indexGuestsById } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel, NodeModel } from '../../cluster/model-types.ts'
-import { formatGuestName } from '../../format.ts'
+import { markGuest, type Words } from '../../words.ts'
 import type { CheckAlert, ClusterContext, Finding, Sample } from './check.ts'
 
 /** Reports whether a node with quorum has recently reported the state of the cluster. */
@@ -39,11 +39,11 @@ export function hasRecovered(alert: CheckAlertName, guest: GuestModel, context: 
 
 /** Returns a `describeResolution` function for a guest alert. `describe` is called only if the guest still exists. */
 export function guestResolutionMessage(
-  describe: (name: string, guest: GuestModel, context: ClusterContext) => string,
+  describe: (name: Words, guest: GuestModel, context: ClusterContext) => Words,
 ): CheckAlert['describeResolution'] {
   return (id, context) => {
     const guest = findGuestById(context.model, id)
-    if (guest !== undefined) return describe(formatGuestName(guest), guest, context)
+    if (guest !== undefined) return describe(markGuest(guest), guest, context)
     return isGuestListFresh(context)
       ? `Guest ${id} was removed.`
       : `The problem with guest ${id} is no longer reported.`

@@ -6,10 +6,12 @@ import { indexGuestsById, isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { capitalize, formatDurationText, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
 import { type ApplicationReport, type ApplicationStatus, findFailedRestart } from '../../state/features/applications.ts'
+import { action, markGuest, type Words, words } from '../../words.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import { findGuestById, isGuestListFresh } from '../frame/subjects.ts'
 import { APPLICATION_METRICS, listApplicationRows } from './application-results.ts'
 import { guestAddressLost } from './guest-addresses.ts'
+import { adviseResume } from './resume-advice.ts'
 
 type ReportedGuest = ApplicationReport & { readonly guest: GuestModel }
 
@@ -39,29 +41,28 @@ const findAlert = (context: ClusterContext, name: CheckAlertName, subject: strin
 const findDownAlert = (context: ClusterContext, subject: string) => findAlert(context, 'PveApplicationDown', subject)
 
 /** Names what has failed. For one application this repeats the alert's summary, which a message then leaves out. */
-function describeFailures(reported: ReportedGuest, failed: readonly ApplicationStatus[], isMissing = false): string {
+function describeFailures(reported: ReportedGuest, failed: readonly ApplicationStatus[], isMissing = false): Words {
   const { guest } = reported
   const [only] = failed.length === 1 ? failed : []
   const failure = only
-    ? `${formatSubjectTitle(reported, only)} ${isMissing ? 'has stopped responding' : 'is down'}.`
-    : `In ${formatGuestName(guest)}, ${formatShortList(failed.map(({ title }) => title))} are not responding.`
-  const remark = guest.frozen === 'suspended' ? ` The VM is asleep. To wake it, run \`qm resume ${guest.vmid}\`.` : ''
-  return `${failure}${describeExcess(failed)}${remark}`
+    ? words`${formatPartTitle(only)} in ${markGuest(guest)} ${isMissing ? 'has stopped responding' : 'is down'}.`
+    : words`In ${markGuest(guest)}, ${formatShortList(failed.map(({ title }) => title))} are not responding.`
+  const remark = guest.frozen === 'suspended' ? words` The VM is asleep. To wake it, ${adviseResume(guest.vmid)}.` : ''
+  return words`${failure}${describeExcess(failed)}${remark}`
 }
 
 function describeProbes(
   { guest, address, isAddressConfirmed }: ReportedGuest,
   failed: readonly ApplicationStatus[],
-): string {
+): Words {
   const failures = [...Map.groupBy(failed, ({ detail = 'no response' }) => stripFinalPeriod(detail))].map(
     ([detail, some]) =>
       `${formatShortList(some.map(({ id, host }) => (host === undefined ? `port ${id}` : id)))}: ${detail}`,
   )
-  const target =
-    address === undefined || failed.some(({ host }) => host !== undefined) ? formatGuestName(guest) : address
+  const target = address === undefined || failed.some(({ host }) => host !== undefined) ? markGuest(guest) : address
   const isInDoubt = !isAddressConfirmed && guest.frozen !== 'suspended'
   const doubt = isInDoubt ? ' The guest has not confirmed that it still has this address.' : ''
-  return `The probes of ${target} fail for ${failures.join('; for ')}.${doubt}`
+  return words`The probes of ${target} fail for ${failures.join('; for ')}.${doubt}`
 }
 
 function describeExcess(failed: readonly ApplicationStatus[]): string {
@@ -71,10 +72,10 @@ function describeExcess(failed: readonly ApplicationStatus[]): string {
 }
 
 /** Explains the end of an alert about an application that is still off, and has been given more time. */
-function describeAllowance(guest: GuestModel, applications: readonly ApplicationStatus[]): string | undefined {
+function describeAllowance(guest: GuestModel, applications: readonly ApplicationStatus[]): Words | undefined {
   const off = applications.find(({ state, downAfterMs }) => state === 'failing' && downAfterMs !== undefined)
   if (off?.downAfterMs === undefined) return undefined
-  return `Port ${off.port} in ${formatGuestName(guest)} is still off, which you allow for ${formatDurationText(off.downAfterMs)}.`
+  return words`Port ${off.port} in ${markGuest(guest)} is still off, which you allow for ${formatDurationText(off.downAfterMs)}.`
 }
 
 function explainNoRestart(reported: ReportedGuest, { isUncured }: ApplicationStatus): string {
@@ -134,14 +135,17 @@ function findLastingRelapseMs(subject: string, { down }: ApplicationStatus, cont
   return isRelapse && context.now.wallMs - down.sinceMs >= HOUR ? down.sinceMs : 0
 }
 
-function describeFullDisk({ guest }: ReportedGuest, context: ClusterContext): string {
+function describeFullDisk({ guest }: ReportedGuest, context: ClusterContext): Words {
   const { sentence } = context.open('PveGuestDiskFull').find(({ subject }) => subject === guest.id) ?? {}
-  return sentence === undefined ? '' : ` ${sentence}`
+  return sentence === undefined ? '' : words` ${sentence}`
 }
 
-function formatSubjectTitle({ guest }: ReportedGuest, { title, name, host }: ApplicationStatus): string {
-  return `${(name ?? host) === undefined ? `The application on ${title}` : title} in ${formatGuestName(guest)}`
+function formatPartTitle({ title, name, host }: ApplicationStatus): string {
+  return (name ?? host) === undefined ? `The application on ${title}` : title
 }
+
+const formatSubjectTitle = ({ guest }: ReportedGuest, application: ApplicationStatus) =>
+  `${formatPartTitle(application)} in ${formatGuestName(guest)}`
 
 /** Lists the applications that a backup has frozen. They have no outage, so that nothing restarts their guest. */
 function listHungBackupFindings(context: ClusterContext): Finding[] {
@@ -151,7 +155,7 @@ function listHungBackupFindings(context: ClusterContext): Finding[] {
     const titles = formatShortList(hung.map(({ title }) => title))
     return hung.map((application) => ({
       subject: toSubject(reported, application),
-      sentence: `During the backup of ${formatGuestName(guest)}, storage ${application.hungBackup?.storage} went away, and ${titles} stopped responding.`,
+      sentence: words`During the backup of ${markGuest(guest)}, storage ${application.hungBackup?.storage ?? ''} went away, and ${titles} stopped responding.`,
       labels: { guest: guest.id },
       facts: {
         guestTitle: formatSubjectTitle(reported, application),
@@ -181,18 +185,14 @@ function listFindings(
       const relapsedMs = findLastingRelapseMs(subject, application, context)
       const restartRemark = quiet === undefined ? explainNoRestart(reported, application) : ` ${quiet.sentence}`
       const obstacles = `${restartRemark}${describeLock(reported, context)}`
-      const remarks = [
-        relapsedMs > 0 ? ' This time it has stayed down for more than an hour.' : '',
-        describeFullDisk(reported, context),
-        obstacles,
-      ]
+      const relapse = relapsedMs > 0 ? ' This time it has stayed down for more than an hour.' : ''
+      const mayBeOutdated = !hasHadRestart(reported, application)
       const together = selected
         .map((each) => each.application)
         .filter((other) => other.down?.outageMs === down?.outageMs)
-      const details = describeProbes(reported, together)
       return {
         subject,
-        sentence: `${describeFailures(reported, together, !rings)}${remarks.join('')} ${details}`,
+        sentence: words`${describeFailures(reported, together, !rings)}${relapse}${describeFullDisk(reported, context)}${mayBeOutdated ? '' : obstacles}`,
         labels: { guest: reported.guest.id },
         facts: {
           guestTitle: formatSubjectTitle(reported, application),
@@ -200,8 +200,8 @@ function listFindings(
           orderFailedMs,
           relapsedMs,
           applicationNames: [nameApplication(application)],
-          details,
-          whyNoRestart: obstacles !== '' && !hasHadRestart(reported, application) ? obstacles : undefined,
+          details: describeProbes(reported, together),
+          whyNoRestart: (mayBeOutdated && obstacles.trim()) || undefined,
           firstStep: rings ? adviseWithoutRestart(reported, quiet !== undefined) : undefined,
         },
         suppressedBy: explainDelay(failure),
@@ -222,20 +222,27 @@ function findSubject(subject: string, context: ClusterContext) {
 }
 
 /** `names` are those of the applications that an alert has reported. The guest may have others that are still watched. */
-function describeRetirement(guest: GuestModel, names: readonly string[] = []): string {
-  const name = formatGuestName(guest)
-  if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
-  if (!guest.running) return `${name} is stopped, so its applications are not checked.`
+function describeRetirement(guest: GuestModel, names: readonly string[] = []): Words {
+  const name = markGuest(guest)
+  if (isSilenced(guest)) return words`Alerts for ${name} are now silenced by a tag.`
+  if (!guest.running) return words`${name} is stopped, so its applications are not checked.`
   const subject = names.length === 0 ? 'The application' : formatShortList(names).replace(/^port /, 'Port ')
-  return `${subject} in ${name} ${names.length > 1 ? 'are' : 'is'} no longer watched.`
+  return words`${subject} in ${name} ${names.length > 1 ? 'are' : 'is'} no longer watched.`
 }
 
 /** Returns a clause such as `Jellyfin (port 8096) in media (130) is responding again`. */
-function describeAnswers(guest: GuestModel, applications: readonly ApplicationStatus[]): string {
+function describeAnswers(guest: GuestModel, applications: readonly ApplicationStatus[]): Words {
   const titles = formatShortList(applications.map(({ title }) => title))
   const isNamed = (applications[0]?.name ?? applications[0]?.host) !== undefined
-  return `${isNamed ? titles : capitalize(titles)} in ${formatGuestName(guest)} ${applications.length === 1 ? 'is' : 'are'} responding again`
+  return words`${isNamed ? titles : capitalize(titles)} in ${markGuest(guest)} ${applications.length === 1 ? 'is' : 'are'} responding again`
 }
+
+const CHOOSE_RESTART = action({
+  order: 'restart',
+  text: 'choose "Restart guest" in the watchdog’s web UI',
+  lead: 'press',
+  onPage: 'choose "Restart guest"',
+})
 
 const applicationDown: CheckAlert = {
   severity: 'critical',
@@ -243,8 +250,7 @@ const applicationDown: CheckAlert = {
   subjectKind: ['vmid', 'application'],
   description:
     'An application that rings has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop, or a restart has not cured one. During a backup that has lost its storage, it may fail for 15 minutes.',
-  firstStep:
-    'Check its log in the guest, or choose "Restart guest" in the watchdog’s web UI. If this is routine, set how long it may be off.',
+  firstStep: words`Check its log in the guest, or ${CHOOSE_RESTART}. If this is routine, set how long it may be off.`,
   forMs: 0,
   keepFiringMs: 0,
   // An outage ends after a minute of answers, and a restart loop after five. The all-clear is due within 35.
@@ -267,9 +273,11 @@ const applicationDown: CheckAlert = {
     if (application === undefined) return describeRetirement(guest, alert?.facts?.applicationNames)
     if (!application.isAnswering)
       return describeAllowance(guest, [application]) ?? describeRetirement(guest, [application.title])
-    return `${describeAnswers(guest, [application])}.`
+    return words`${describeAnswers(guest, [application])}.`
   },
 }
+
+const IN_WEB_UI = action({ text: ' in the watchdog’s web UI', onPage: '' })
 
 const applicationMissing: CheckAlert = {
   ...applicationDown,
@@ -277,8 +285,7 @@ const applicationMissing: CheckAlert = {
   stake: undefined,
   description:
     'An application that only warns has failed for six minutes (or its `downAfter`) in a running guest or is in a restart loop. It may be dead, or it may have been removed.',
-  firstStep:
-    'Check it in the guest. If it was removed or this is routine, choose "Stop watching" or how long it may be off in the watchdog’s web UI.',
+  firstStep: words`Check it in the guest. If it was removed or this is routine, choose "Stop watching" or how long it may be off${IN_WEB_UI}.`,
   isReportedOnce: true,
   summary: (subjectName) => `${subjectName} has stopped responding`,
   findProblems: (context) =>
@@ -296,13 +303,14 @@ function listUncured(reported: ReportedGuest, context: ClusterContext): Applicat
   )
 }
 
+const CANCEL = action({ order: 'cancel-restart', text: 'acknowledge this alert in the watchdog', lead: 'press' })
+
 const applicationRestart: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest',
   description:
     'A guest will be restarted in five minutes, because its applications are down and you have allowed that. This alert ignores quiet hours.',
-  firstStep:
-    'If you are working in the guest, acknowledge this alert in the watchdog within five minutes to cancel the restart.',
+  firstStep: words`If you are working in the guest, ${CANCEL} within five minutes to cancel the restart.`,
   forMs: 0,
   keepFiringMs: 0,
   everyTime: true,
@@ -318,15 +326,14 @@ const applicationRestart: CheckAlert = {
       const { facts } = announcement ?? {}
       const announcedIds = facts?.outageMs === restart.outageMs ? facts.applicationIds : undefined
       const failed = listDown(reported)
-      const details = describeProbes(reported, failed)
       return {
         subject: guest.id,
-        sentence: `${describeFailures(reported, failed)} ${details}`,
+        sentence: describeFailures(reported, failed),
         facts: {
           outageMs: restart.outageMs,
           applicationIds: announcedIds ?? failed.map(({ id }) => id),
           applicationNames: failed.map(nameApplication),
-          details,
+          details: describeProbes(reported, failed),
         },
         occurrenceId: String(restart.announcedMs),
       }
@@ -342,19 +349,21 @@ const applicationRestart: CheckAlert = {
     const reported = withReport(findGuestById(context.model, subject), context)
     if (reported === undefined) return `Guest ${subject} was removed.`
     const { guest, lastRestartMs = 0 } = reported
-    const name = formatGuestName(guest)
+    const name = markGuest(guest)
     const { since: announcedAt, facts } = findAnnouncement(reported, context) ?? {}
     const applications = reported.applications.filter(({ id }) => facts?.applicationIds?.includes(id) ?? true)
     const wasRestarted = announcedAt !== undefined && lastRestartMs > announcedAt.wallMs
     if (listUncured(reported, context).length > 0)
-      return wasRestarted ? `The restart of ${name} had not helped in time.` : `The restart of ${name} was called off.`
+      return wasRestarted
+        ? words`The restart of ${name} had not helped in time.`
+        : words`The restart of ${name} was called off.`
     const allowance = describeAllowance(guest, applications)
     if (allowance !== undefined && !wasRestarted) return allowance
     const answering = applications.filter(
       ({ state, isAnswering }) => isAnswering && state !== 'down' && state !== 'learning',
     )
     if (answering.length === 0) return allowance ?? describeRetirement(guest, facts?.applicationNames)
-    return `${describeAnswers(guest, answering)}, ${wasRestarted ? 'after' : 'without'} a restart by the watchdog.`
+    return words`${describeAnswers(guest, answering)}, ${wasRestarted ? 'after' : 'without'} a restart by the watchdog.`
   },
 }
 
@@ -375,7 +384,7 @@ const applicationStalled: CheckAlert = {
       const titles = formatShortList(stalled.map(({ title }) => title))
       return {
         subject: guest.id,
-        sentence: `During the backup of ${formatGuestName(guest)}, ${titles} did not respond for more than an hour.`,
+        sentence: words`During the backup of ${markGuest(guest)}, ${titles} did not respond for more than an hour.`,
         facts: { applicationIds: stalled.map(({ id }) => id), applicationNames: stalled.map(nameApplication) },
       }
     }),
@@ -391,7 +400,7 @@ const applicationStalled: CheckAlert = {
     )
     return answering.length === 0
       ? describeRetirement(guest, facts?.applicationNames)
-      : `${describeAnswers(guest, answering)}.`
+      : words`${describeAnswers(guest, answering)}.`
   },
 }
 

@@ -2,6 +2,7 @@ import { describeFreeSpace } from '../../alert-catalog/worsening.ts'
 import { isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { formatGuestName } from '../../format.ts'
+import { joinWords, markGuest, words } from '../../words.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
@@ -57,10 +58,10 @@ const diskFull: CheckAlert = {
         .filter(({ usedRatio }) => usedRatio * 100 > limit)
         .map(
           (full) =>
-            `${formatFileSystem(guest, full)} of ${formatGuestName(guest)} on ${guest.node} is ${Math.floor(full.usedRatio * 100)} % full.`,
+            words`${formatFileSystem(guest, full)} of ${markGuest(guest)} on ${guest.node} is ${Math.floor(full.usedRatio * 100)} % full.`,
         )
       const facts = describeFreeSpace(fileSystems[0]?.usedRatio ?? 0)
-      return sentences.length === 0 ? [] : [{ subject: guest.id, sentence: sentences.join(' '), facts }]
+      return sentences.length === 0 ? [] : [{ subject: guest.id, sentence: joinWords(sentences), facts }]
     }),
   isKnown(context, subject) {
     const guest = findGuestById(context.model, subject)
@@ -71,7 +72,7 @@ const diskFull: CheckAlert = {
       const [fullest] = listFileSystems(context, guest) ?? []
       return fullest === undefined || isRetired(guest)
         ? describeRetirement(name, guest)
-        : `${formatFileSystem(guest, fullest)} of ${name} is now ${Math.floor(fullest.usedRatio * 100)} % full.`
+        : words`${formatFileSystem(guest, fullest)} of ${name} is now ${Math.floor(fullest.usedRatio * 100)} % full.`
     })(subject, context),
 }
 

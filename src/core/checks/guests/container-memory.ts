@@ -1,8 +1,8 @@
 import { isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
-import { formatGuestName } from '../../format.ts'
 import { asRows, maybeNumber, numberOrZero, type Row } from '../../lenient-parse.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
+import { markGuest, words } from '../../words.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
 import { get, type Reading } from '../frame/reading.ts'
 import { findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
@@ -100,7 +100,7 @@ const memoryStalled: CheckAlert = {
         sample.pressure === undefined
           ? 'has used up its memory and reads from disk constantly'
           : 'spends much of its time waiting for memory'
-      const sentence = `${formatGuestName(guest)} on ${guest.node} ${symptom}, so its services may not respond.`
+      const sentence = words`${markGuest(guest)} on ${guest.node} ${symptom}, so its services may not respond.`
       return [{ subject: guest.id, sentence }]
     }),
   isKnown(context, subject) {
@@ -110,8 +110,8 @@ const memoryStalled: CheckAlert = {
     return findSample(context, guest)?.isStalled === false
   },
   describeResolution: guestResolutionMessage((name, guest) => {
-    if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
-    return guest.running === false ? `${name} is now stopped.` : `${name} is no longer stalled.`
+    if (isSilenced(guest)) return words`Alerts for ${name} are now silenced by a tag.`
+    return guest.running === false ? words`${name} is now stopped.` : words`${name} is no longer stalled.`
   }),
 }
 

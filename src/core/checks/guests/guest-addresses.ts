@@ -1,6 +1,6 @@
 import { listTroubledGuests } from '../../assessment/assess.ts'
 import { isSilenced } from '../../cluster/guest-state.ts'
-import { formatGuestName } from '../../format.ts'
+import { markGuest, words } from '../../words.ts'
 import { type CheckAlert, MINUTE } from '../frame/check.ts'
 import { findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 
@@ -19,7 +19,7 @@ export const guestAddressLost: CheckAlert = {
       if (report?.lostAddress === undefined || isSilenced(guest)) return []
       return {
         subject: guest.id,
-        sentence: `${formatGuestName(guest)} no longer has the address ${report.lostAddress}. Its applications respond on IPv6, but whatever uses IPv4 cannot reach them.`,
+        sentence: words`${markGuest(guest)} no longer has the address ${report.lostAddress}. Its applications respond on IPv6, but whatever uses IPv4 cannot reach them.`,
         suppressedBy: condition === 'working' ? undefined : 'The guest itself does not work.',
       }
     }),
@@ -27,10 +27,10 @@ export const guestAddressLost: CheckAlert = {
     isGuestListFresh(context) &&
     (context.evidence.applications !== undefined || !findGuestById(context.model, subject)),
   describeResolution: guestResolutionMessage((name, guest, { evidence }) => {
-    if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
+    if (isSilenced(guest)) return words`Alerts for ${name} are now silenced by a tag.`
     const { address = ':' } = evidence.applications?.describe(guest) ?? {}
     return address.includes(':')
-      ? `${name} is no longer expected to have an IPv4 address.`
-      : `${name} has the address ${address} now.`
+      ? words`${name} is no longer expected to have an IPv4 address.`
+      : words`${name} has the address ${address} now.`
   }),
 }

@@ -10,7 +10,7 @@ import {
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import { describeStop, ranUntilLastReboot } from '../../cluster/guest-stops.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
-import { formatGuestName } from '../../format.ts'
+import { action, markGuest, type Words, words } from '../../words.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import {
   buildMetricSamples,
@@ -24,13 +24,15 @@ import { guestRebooting } from './guest-rebooting.ts'
 import { guestStuck } from './guest-stuck.ts'
 import { adviseOnFailedStart, explainStillDown, isAwaitingHaRepair, listGuestsLeftDown } from './losses.ts'
 
+const start = (text: string, lead: string, onPage?: string) => action({ order: 'start', text, lead, onPage })
+
 const guestDown: CheckAlert = {
   severity: 'critical',
   stake: 'availability',
   subjectKind: 'guest',
   description:
     'A guest is stopped even though it is set to start at boot or HA is configured to keep it running, or it has stopped by itself and has an application that rings. The `no-alert` and `maintenance` tags silence this alert.',
-  firstStep: 'Start the guest, or tag it no-recover and no-alert if it is meant to be off.',
+  firstStep: words`${start('Start the guest', 'Press')}, or tag it no-recover and no-alert if it is meant to be off.`,
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
   isExpectedInPowerFailure: true,
@@ -77,14 +79,14 @@ const guestDown: CheckAlert = {
   },
   describeResolution: guestResolutionMessage((name, guest, context) => {
     const assessment = assessGuest(guest, context)
-    if (assessment.condition === 'working') return `${name} is running again.`
-    if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
+    if (assessment.condition === 'working') return words`${name} is running again.`
+    if (isSilenced(guest)) return words`Alerts for ${name} are now silenced by a tag.`
     const isHibernated = findExcuse(assessment, 'waives')?.code === 'hibernation'
-    return isHibernated ? `${name} is hibernated.` : `${name} is no longer expected to run.`
+    return isHibernated ? words`${name} is hibernated.` : words`${name} is no longer expected to run.`
   }),
 }
 
-function toFinding(stopped: AssessedGuest, sentence: string, context: ClusterContext): Finding {
+function toFinding(stopped: AssessedGuest, sentence: Words, context: ClusterContext): Finding {
   const { guest } = stopped
   return {
     subject: guest.id,
@@ -94,12 +96,14 @@ function toFinding(stopped: AssessedGuest, sentence: string, context: ClusterCon
   }
 }
 
+const START_ANYWHERE = start('Start it in the watchdog’s web UI or in Proxmox', 'Press', 'Start it here or in Proxmox')
+
 const guestLeftDown: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest',
   description:
     'A guest without "Start at boot" was running until a failure stopped it, and has not been started since. The `no-alert` and `maintenance` tags silence this alert.',
-  firstStep: 'Start it in the watchdog’s web UI or in Proxmox, or tag it no-recover and no-alert to leave it off.',
+  firstStep: words`${START_ANYWHERE}, or tag it no-recover and no-alert to leave it off.`,
   forMs: MINUTE,
   keepFiringMs: 0,
   isReportedOnce: true,
@@ -107,7 +111,7 @@ const guestLeftDown: CheckAlert = {
   summary: (subjectName) => `${subjectName} is still down`,
   findProblems: (context) =>
     listGuestsLeftDown(context).map((lost) =>
-      toFinding(lost, `${lost.sentence}${explainStillDown(lost.guest, context)}`, context),
+      toFinding(lost, words`${lost.sentence}${explainStillDown(lost.guest, context)}`, context),
     ),
   isKnown(context, subject) {
     if (!isGuestListFresh(context)) return false
@@ -126,7 +130,7 @@ const guestStopped: CheckAlert = {
   subjectKind: 'guest',
   description:
     'A guest without "Start at boot" has stopped without a task, and has an application that rings but may be off.',
-  firstStep: 'If you did not shut it down, start it in Proxmox and check the node’s journal.',
+  firstStep: words`If you did not shut it down, ${start('start it in Proxmox', 'press')} and check the node’s journal.`,
   forMs: 3 * MINUTE,
   keepFiringMs: 0,
   isReportedOnce: true,
@@ -137,8 +141,8 @@ const guestStopped: CheckAlert = {
       .filter(({ guest }) => shouldRun(guest) === false && hasStoppedWithApplication(guest, context))
       .map((stopped) => {
         const { guest } = stopped
-        const sentence = `${formatGuestName(guest)} on ${guest.node} ${describeStop({ cause: 'unknown' }, guest.node)}.`
-        const finding = toFinding(stopped, `${sentence} ${LEFT_OFF}${explainStillDown(guest, context)}`, context)
+        const sentence = words`${markGuest(guest)} on ${guest.node} ${describeStop({ cause: 'unknown' }, guest.node)}.`
+        const finding = toFinding(stopped, words`${sentence} ${LEFT_OFF}${explainStillDown(guest, context)}`, context)
         if (!stopped.isMissedForApplication || finding.suppressedBy !== undefined) return finding
         // The Prometheus rule for `PveGuestDown` reads the exporter, which knows nothing of applications.
         return { ...finding, suppressedBy: 'It is reported as down.', isExported: true }
@@ -158,8 +162,7 @@ const guestOffAfterReboot: CheckAlert = {
   subjectKind: 'guest',
   description:
     'A guest without "Start at boot" ran until you rebooted its node, has stayed off, and has an application that rings.',
-  firstStep:
-    'Start the guest in Proxmox, and turn on "Start at boot" in its Options. To leave it off, tag it no-alert.',
+  firstStep: words`${start('Start the guest in Proxmox', 'Press')}, and turn on "Start at boot" in its Options. To leave it off, tag it no-alert.`,
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
   everyTime: true,
@@ -176,8 +179,8 @@ const guestOffAfterReboot: CheckAlert = {
       .filter(({ guest }) => hasWantedApplication(guest, context))
       .map((stopped) => {
         const { guest } = stopped
-        const sentence = `${formatGuestName(guest)} ran until ${guest.node} was rebooted, and is not set to start at boot.`
-        return toFinding(stopped, `${sentence} ${LEFT_OFF}${explainStillDown(guest, context)}`, context)
+        const sentence = words`${markGuest(guest)} ran until ${guest.node} was rebooted, and is not set to start at boot.`
+        return toFinding(stopped, words`${sentence} ${LEFT_OFF}${explainStillDown(guest, context)}`, context)
       })
   },
   // A further reboot, a migration or a new setting ends the finding, although the guest is still off.
@@ -208,7 +211,7 @@ function explainWhyExpected(guest: GuestModel): string {
   return guest.onboot === false ? 'it has an application that rings' : 'it is set to start at boot'
 }
 
-export function describeStoppedGuest(guest: GuestModel, context: ClusterContext): string {
+export function describeStoppedGuest(guest: GuestModel, context: ClusterContext): Words {
   const { stop, isMissedForApplication } = assessGuest(guest, context)
   const reason = explainWhyExpected(guest)
   const isCauseTold = stop !== undefined && (stop.cause !== 'unknown' || isMissedForApplication)
@@ -216,7 +219,7 @@ export function describeStoppedGuest(guest: GuestModel, context: ClusterContext)
   // The record has no kills of HA guests, and none from before the watchdog started.
   const wasKilled = context.open('PveGuestOomKilled').some(({ subject }) => subject === guest.id)
   const cause = wasKilled ? ' The OOM killer terminated it because memory ran out.' : recordedCause
-  return `${formatGuestName(guest)} is stopped on ${guest.node}, although ${reason}.${cause}${explainStillDown(guest, context)}`
+  return words`${markGuest(guest)} is stopped on ${guest.node}, although ${reason}.${cause}${explainStillDown(guest, context)}`
 }
 
 /**
@@ -244,11 +247,11 @@ const staleMaintenanceTagAlert: CheckAlert = {
       .filter(({ tags, template }) => tags.includes('maintenance') && !template)
       .map((guest) => ({
         subject: guest.id,
-        sentence: `${formatGuestName(guest)} still has the maintenance tag, so you will not be alerted if it goes down.`,
+        sentence: words`${markGuest(guest)} still has the maintenance tag, so you will not be alerted if it goes down.`,
       })),
   isKnown: isGuestListFresh,
   describeResolution: guestResolutionMessage((name, { template }) =>
-    template ? `${name} is now a template.` : `${name} no longer has the maintenance tag.`,
+    template ? words`${name} is now a template.` : words`${name} no longer has the maintenance tag.`,
   ),
 }
 

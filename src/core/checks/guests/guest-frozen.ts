@@ -3,7 +3,7 @@ import type { GuestAssessment } from '../../assessment/types.ts'
 import { describeLeftoverLock } from '../../cluster/guest-locks.ts'
 import { isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
-import { formatGuestName } from '../../format.ts'
+import { markGuest, type Words, words } from '../../words.ts'
 import { type Check, type CheckAlert, type ClusterContext, HOUR, MINUTE } from '../frame/check.ts'
 import {
   buildMetricSamples,
@@ -15,6 +15,7 @@ import {
 } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 import { findOutlook } from './losses.ts'
+import { adviseResume } from './resume-advice.ts'
 
 /** The QEMU run states that always indicate a fault, each with a description (QEMU, qapi/run-state.json). */
 const FAULT_STATE_DESCRIPTIONS: ReadonlyMap<string, string> = new Map([
@@ -42,28 +43,26 @@ function isPausedLately(
   return cause === 'person' && failedMs !== undefined && context.now.wallMs - failedMs <= limitMs
 }
 
-function describeFrozenGuest({ guest, stop }: AssessedGuest, context: ClusterContext): string {
+function describeFrozenGuest({ guest, stop }: AssessedGuest, context: ClusterContext): Words {
   const { node, frozen = '', needs = [], vmid } = guest
-  if (frozen === 'suspended') return `${formatGuestName(guest)} on ${node} was suspended by its own operating system.`
-  const resumeHint = `To resume it, run \`qm resume ${vmid}\`.`
+  if (frozen === 'suspended') return words`${markGuest(guest)} on ${node} was suspended by its own operating system.`
+  const resumeHint = words`To resume it, ${adviseResume(vmid)}.`
   if (frozen === 'paused' && stop?.user !== undefined)
-    return `${formatGuestName(guest)} on ${node} was paused by ${stop.user} and has not been resumed. ${resumeHint}`
-  const prefix = `${formatGuestName(guest)} on ${node} is frozen (${frozen})`
+    return words`${markGuest(guest)} on ${node} was paused by ${stop.user} and has not been resumed. ${resumeHint}`
+  const prefix = words`${markGuest(guest)} on ${node} is frozen (${frozen})`
   const cause = FAULT_STATE_DESCRIPTIONS.get(frozen)
-  if (cause === undefined) return `${prefix}, but no Proxmox task appears to have paused it. ${resumeHint}`
+  if (cause === undefined) return words`${prefix}, but no Proxmox task appears to have paused it. ${resumeHint}`
   // For an HA guest, `qm stop` only queues a request, which would override a start that follows at once.
   const restartHint = `To restart it, run \`qm stop ${vmid} && qm wait ${vmid} && qm start ${vmid}\`.`
-  if (frozen !== 'io-error') return `${prefix}: ${cause}. ${restartHint}`
+  if (frozen !== 'io-error') return words`${prefix}: ${cause}. ${restartHint}`
   const storage = needs.length === 0 ? 'its storage' : `storage ${needs.join(', ')}`
   const next =
-    findOutlook(guest, context)?.kind === 'expected'
-      ? 'the watchdog will try to resume it'
-      : `run \`qm resume ${vmid}\``
-  return `${prefix}: ${cause}. Once ${storage} is working again, ${next}.`
+    findOutlook(guest, context)?.kind === 'expected' ? 'the watchdog will try to resume it' : adviseResume(vmid)
+  return words`${prefix}: ${cause}. Once ${storage} is working again, ${next}.`
 }
 
-function adviseOnSleep({ vmid }: GuestModel): string {
-  return `If it should stay awake, run \`qm resume ${vmid}\`, and turn off sleep in its power settings.`
+function adviseOnSleep({ vmid }: GuestModel): Words {
+  return words`If it should stay awake, ${adviseResume(vmid)}, and turn off sleep in its power settings.`
 }
 
 const guestFrozen: CheckAlert = {
@@ -84,7 +83,7 @@ const guestFrozen: CheckAlert = {
         const { guest } = frozen
         return {
           subject: guest.id,
-          sentence: describeFrozenGuest(frozen, context) + describeLeftoverLock(guest, context.model),
+          sentence: words`${describeFrozenGuest(frozen, context)}${describeLeftoverLock(guest, context.model)}`,
           facts: guest.frozen === 'suspended' ? { isAsleep: true, firstStep: adviseOnSleep(guest) } : undefined,
           suppressedBy: explainDelay(frozen),
         }
@@ -97,11 +96,11 @@ const guestFrozen: CheckAlert = {
     return isWaived(assessment) || assessment.condition === 'frozen' || hasStayedStopped(assessment, context.now)
   },
   describeResolution: guestResolutionMessage((name, guest, context) => {
-    if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
+    if (isSilenced(guest)) return words`Alerts for ${name} are now silenced by a tag.`
     // Proxmox lists a stopped VM as running and paused while it is backed up.
     if (guest.running !== true || assessGuest(guest, context).condition === 'stopped')
-      return `${name} is no longer frozen and is now stopped.`
-    return guest.frozen === undefined ? `${name} is running again.` : `${name} is now paused on purpose.`
+      return words`${name} is no longer frozen and is now stopped.`
+    return guest.frozen === undefined ? words`${name} is running again.` : words`${name} is now paused on purpose.`
   }),
 }
 

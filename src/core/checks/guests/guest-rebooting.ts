@@ -3,8 +3,8 @@ import { isManagedByHa, isSilenced } from '../../cluster/guest-state.ts'
 import { findLastStart } from '../../cluster/guest-tasks.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
-import { formatGuestName } from '../../format.ts'
 import { HOUR_S } from '../../time.ts'
+import { markGuest, words } from '../../words.ts'
 import type { CheckAlert, ClusterContext } from '../frame/check.ts'
 import { findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 
@@ -33,7 +33,7 @@ export const guestRebooting: CheckAlert = {
       .filter((guest) => countBoots(guest, context) >= MAX_BOOTS && !isSilenced(guest))
       .map((guest) => ({
         subject: guest.id,
-        sentence: `${formatGuestName(guest)} has booted at least ${MAX_BOOTS} times within an hour. ${describeStarter(guest, context)}`,
+        sentence: words`${markGuest(guest)} has booted at least ${MAX_BOOTS} times within an hour. ${describeStarter(guest, context)}`,
         suppressedBy: assessGuest(guest, context).failureCount ? 'Its failure has an alert of its own.' : undefined,
       })),
   // The count is lost when the watchdog restarts, but the uptime is not.
@@ -46,6 +46,6 @@ export const guestRebooting: CheckAlert = {
     return countBoots(guest, context) <= 1 && steadyS >= HOUR_S / 2
   },
   describeResolution: guestResolutionMessage((name, guest) =>
-    isSilenced(guest) ? `Alerts for ${name} are now silenced by a tag.` : `${name} has stopped rebooting.`,
+    isSilenced(guest) ? words`Alerts for ${name} are now silenced by a tag.` : words`${name} has stopped rebooting.`,
   ),
 }

@@ -1,7 +1,8 @@
 import { assessGuest, isWaived } from '../../assessment/assess.ts'
 import { isSilenced } from '../../cluster/guest-state.ts'
-import { formatGuestName, formatList } from '../../format.ts'
+import { formatList } from '../../format.ts'
 import type { LifeSign } from '../../state/features/guests.ts'
+import { markGuest, words } from '../../words.ts'
 import { type CheckAlert, MINUTE } from '../frame/check.ts'
 import {
   findGuestById,
@@ -38,7 +39,7 @@ export const guestStuck: CheckAlert = {
       const occasion = wait?.isRoutine ? '' : ' after a failure'
       return {
         subject: guest.id,
-        sentence: `${formatGuestName(guest)} was started on ${guest.node}${occasion}, but there is no reply from ${formatList([...names])}.`,
+        sentence: words`${markGuest(guest)} was started on ${guest.node}${occasion}, but there is no reply from ${formatList([...names])}.`,
       }
     }),
   isKnown(context, subject) {
@@ -50,7 +51,7 @@ export const guestStuck: CheckAlert = {
     return isWaived(assessment) || assessment.isLeftOff || hasPoweredOff
   },
   describeResolution: guestResolutionMessage((name, guest) => {
-    if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
-    return guest.running && guest.frozen === undefined ? `${name} is back.` : `${name} has been stopped.`
+    if (isSilenced(guest)) return words`Alerts for ${name} are now silenced by a tag.`
+    return guest.running && guest.frozen === undefined ? words`${name} is back.` : words`${name} has been stopped.`
   }),
 }

@@ -1,5 +1,5 @@
 import { formatUnlockCommand, isLockInUse } from '../../cluster/guest-locks.ts'
-import { formatGuestName } from '../../format.ts'
+import { markGuest, words } from '../../words.ts'
 import { type Check, type CheckAlert, HOUR, MINUTE } from '../frame/check.ts'
 import { guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 
@@ -28,14 +28,14 @@ const stuckLock: CheckAlert = {
       .filter(({ lock }) => lock !== undefined && !LOCKS_WITHOUT_TASK.has(lock))
       .map((guest) => ({
         subject: guest.id,
-        sentence: `${formatGuestName(guest)} on ${guest.node} is locked (${guest.lock}), but no task is running on it. If nothing else is using it, run \`${formatUnlockCommand(guest)}\`.`,
+        sentence: words`${markGuest(guest)} on ${guest.node} is locked (${guest.lock ?? ''}), but no task is running on it. If nothing else is using it, run \`${formatUnlockCommand(guest)}\`.`,
         // While a task runs, the finding is suppressed rather than dropped, so that an open alert does not resolve. A
         // new task, such as the nightly backup, does not remove a stale lock.
         suppressedBy: isLockInUse(guest, context.model) ? 'A running task may hold the lock.' : undefined,
       })),
   isKnown: (context) => isGuestListFresh(context) && context.model.sections.tasks?.fresh === true,
   describeResolution: guestResolutionMessage(
-    (name, { lock }) => `${name} is ${lock === undefined ? 'no longer locked' : 'hibernated'}.`,
+    (name, { lock }) => words`${name} is ${lock === undefined ? 'no longer locked' : 'hibernated'}.`,
   ),
 }
 

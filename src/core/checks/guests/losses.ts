@@ -5,8 +5,9 @@ import { isManagedByHa } from '../../cluster/guest-state.ts'
 import { describeStop, SAME_EVENT_S } from '../../cluster/guest-stops.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
-import { formatGuestName, stripFinalPeriod } from '../../format.ts'
+import { stripFinalPeriod } from '../../format.ts'
 import type { RepairOutlook } from '../../state/features/guest-repairs.ts'
+import { action, markGuest, words } from '../../words.ts'
 import type { ClusterContext, Finding } from '../frame/check.ts'
 import { findGuestById, listGuestsIn } from '../frame/subjects.ts'
 
@@ -53,14 +54,14 @@ export function explainStillDown(guest: GuestModel, context: ClusterContext): st
 /** Quotes the error of the last start, says why the watchdog has not started the guest, and ends with its lock. */
 export function describeObstacles(guest: GuestModel, context: ClusterContext): string {
   const lockText = guest.lock === undefined ? '' : ` It is locked (${guest.lock}).`
-  return describeOutlook(guest, context).replace(lockText, '') + lockText
+  return describeOutlook(guest, context) + lockText
 }
 
 function describeOutlook(guest: GuestModel, context: ClusterContext): string {
   if (context.boots[guest.node]?.gate === 'closed' && awaitsGatedStart(guest, context))
     return ` It is waiting for the boot gate of ${guest.node}.`
   const outlook = findOutlook(guest, context)
-  const sentences = [outlook && OUTLOOK_SENTENCES[outlook.kind], outlook?.reason]
+  const sentences = [outlook && OUTLOOK_SENTENCES[outlook.kind], outlook?.isLocked ? undefined : outlook?.reason]
   return quoteStartError(guest, context) + sentences.map((sentence) => (sentence ? ` ${sentence}` : '')).join('')
 }
 
@@ -69,12 +70,15 @@ export function quoteStartError(guest: GuestModel, context: ClusterContext): str
   return error ? ` Its start failed with "${stripFinalPeriod(error)}".` : ''
 }
 
+const START = action({ order: 'start', text: 'start the guest', lead: 'press' })
+const AFTER_FAILED_START = words`Fix the cause of that error, and then ${START}.`
+
 /** Replaces the advice to start a guest if a start has already failed, and the watchdog will not try again. */
 export function adviseOnFailedStart(guest: GuestModel, context: ClusterContext): Finding['facts'] {
   const { kind } = findOutlook(guest, context) ?? {}
   if (kind === 'expected' || kind === 'held') return undefined
   const failure = context.evidence.guestRuns?.[guest.id]?.stop?.failure
-  return failure && { firstStep: 'Fix the cause of that error, and then start the guest.' }
+  return failure && { firstStep: AFTER_FAILED_START }
 }
 
 /** Reports whether a failure has stopped a guest that neither HA nor "Start at boot" would start. */
@@ -91,7 +95,7 @@ export function listGuestsLeftDown(context: ClusterContext) {
     if (stop === undefined || !isLeftDown(guest, context)) return []
     return {
       ...stopped,
-      sentence: `${formatGuestName(guest)} ${describeStop(stop, guest.node)}, and has not run since.`,
+      sentence: words`${markGuest(guest)} ${describeStop(stop, guest.node)}, and has not run since.`,
     }
   })
 }

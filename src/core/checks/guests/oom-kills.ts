@@ -3,8 +3,8 @@ import { describeLeftoverLock } from '../../cluster/guest-locks.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { isTaskForGuest } from '../../cluster/tasks.ts'
-import { formatGuestName } from '../../format.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
+import { action, markGuest, type Words, words } from '../../words.ts'
 import { type Check, type CheckAlert, type ClusterContext, DAY, type Finding, MINUTE } from '../frame/check.ts'
 import { type JournalReading, readingKey } from '../frame/reading.ts'
 import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
@@ -96,7 +96,7 @@ function findRecentKills(context: ClusterContext): Finding[] {
     const { cause, firstStep } = describeLimit(limit, guest, node)
     findings.set(id, {
       subject: id,
-      sentence: `The OOM killer on ${node} killed ${formatGuestName(guest)} because ${cause}.${describeRestart(guest, context)}`,
+      sentence: words`The OOM killer on ${node} killed ${markGuest(guest)} because ${cause}.${describeRestart(guest, context)}`,
       facts: { firstStep },
     })
   }
@@ -120,11 +120,13 @@ function describeLimit(limit: OomKill['limit'], { vmid }: GuestModel, node: stri
   }
 }
 
-function describeRestart(guest: GuestModel, { evidence, model }: ClusterContext): string {
+const START_BY_HAND = action({ order: 'start', text: 'It has to be started by hand', lead: 'To start it, press' })
+
+function describeRestart(guest: GuestModel, { evidence, model }: ClusterContext): Words {
   if (isManagedByHa(guest)) return ''
   return evidence.predictRepair?.(guest, 'oom').kind === 'expected'
     ? ' The watchdog restarts it if that is safe, and reports it if it stays down.'
-    : `${describeLeftoverLock(guest, model)} It has to be started by hand.`
+    : words`${describeLeftoverLock(guest, model)} ${START_BY_HAND}.`
 }
 
 /** Reports whether a container has stopped without a recent stop, shutdown or reboot task. */
@@ -144,6 +146,7 @@ const oomKilled: CheckAlert = {
   description:
     'The kernel killed a guest because memory ran out. The alert resolves once the guest has been running for ten minutes.',
   firstStep: 'Check that the node has enough memory for its guests and the ZFS cache.',
+  keepsAdvice: true,
   forMs: 0,
   keepFiringMs: 0,
   summary: (subjectName) => `${subjectName} was killed because memory ran out`,
@@ -157,8 +160,10 @@ const oomKilled: CheckAlert = {
     return guest.running === false && shouldRun(guest) === false && elapsedMs(since, context.now) > DAY
   }),
   describeResolution: guestResolutionMessage((name, guest) => {
-    if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
-    return guest.running === true ? `${name} is running again.` : `${name} is still stopped, but not expected to run.`
+    if (isSilenced(guest)) return words`Alerts for ${name} are now silenced by a tag.`
+    return guest.running === true
+      ? words`${name} is running again.`
+      : words`${name} is still stopped, but not expected to run.`
   }),
 }
 

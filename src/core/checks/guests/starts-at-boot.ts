@@ -2,6 +2,7 @@ import { adviseOnLocks } from '../../cluster/guest-locks.ts'
 import { guestsNotStartedAtBoot } from '../../cluster/missed-starts.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { formatGuestName, formatShortList } from '../../format.ts'
+import { action, words } from '../../words.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
 import { isGuestListFresh, nodeResolutionMessage } from '../frame/subjects.ts'
 import { describeObstacles, describePendingRepair } from './losses.ts'
@@ -21,13 +22,19 @@ function describeMissedStarts(node: string, missed: readonly GuestModel[], conte
   return `${node} booted but did not start ${formatNames(missed)}.${explanations.join('')}${advice}`
 }
 
+const START_GUESTS = action({
+  order: 'start',
+  text: 'start the guests in the watchdog’s web UI or in Proxmox',
+  lead: 'press',
+  onPage: 'start the guests here or in Proxmox',
+})
+
 const guestNotStarted: CheckAlert = {
   severity: 'critical',
   stake: 'availability',
   subjectKind: 'node',
   description: 'Guests that are set to start at boot have not started since their node booted.',
-  firstStep:
-    'Fix the cause and start the guests in the watchdog’s web UI or in Proxmox, or tag them no-recover and no-alert to leave them off.',
+  firstStep: words`Fix the cause and ${START_GUESTS}, or tag them no-recover and no-alert to leave them off.`,
   forMs: MINUTE,
   keepFiringMs: 0,
   isExpectedInPowerFailure: true,

@@ -4,9 +4,9 @@ import { isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { toWallMs } from '../../cluster/node-times.ts'
 import { sanitizeLine } from '../../escape.ts'
-import { formatGuestName } from '../../format.ts'
 import { asRow, asRows, asText, maybeText, numberOrZero } from '../../lenient-parse.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
+import { markGuest, type Words, words } from '../../words.ts'
 import { type Check, type CheckAlert, type ClusterContext, HOUR, MINUTE } from '../frame/check.ts'
 import { get, type Reading, type ReadResponse, tryGet } from '../frame/reading.ts'
 import { findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
@@ -133,11 +133,11 @@ export function isRetired(guest: GuestModel): boolean {
 }
 
 /** Says why `isRetired` is true. */
-export function describeRetirement(name: string, guest: GuestModel): string {
-  if (isSilenced(guest)) return `Alerts for ${name} are now silenced by a tag.`
+export function describeRetirement(name: Words, guest: GuestModel): Words {
+  if (isSilenced(guest)) return words`Alerts for ${name} are now silenced by a tag.`
   return guest.running === false
-    ? `${name} is stopped and not expected to run, so it is no longer checked.`
-    : `The guest agent of ${name} is now disabled in its options.`
+    ? words`${name} is stopped and not expected to run, so it is no longer checked.`
+    : words`The guest agent of ${name} is now disabled in its options.`
 }
 
 /** The misses of a guest that did not work stay on record after it has come back, until its agent is asked again. */
@@ -167,7 +167,7 @@ const agentDown: CheckAlert = {
       .filter((guest) => (findAgentRecord(context, guest)?.misses ?? 0) >= MAX_MISSES && !isSilenced(guest))
       .map((guest) => ({
         subject: guest.id,
-        sentence: `The guest agent of ${formatGuestName(guest)} on ${guest.node} has stopped responding. The VM may be hung, or only its agent may have stopped.`,
+        sentence: words`The guest agent of ${markGuest(guest)} on ${guest.node} has stopped responding. The VM may be hung, or only its agent may have stopped.`,
         suppressedBy: explainMisses(context, guest),
       })),
   isKnown(context, subject) {
@@ -175,7 +175,7 @@ const agentDown: CheckAlert = {
     return isGuestListFresh(context) && (!guest || isRetired(guest) || findAgentRecord(context, guest)?.misses === 0)
   },
   describeResolution: guestResolutionMessage((name, guest) =>
-    isRetired(guest) ? describeRetirement(name, guest) : `The guest agent of ${name} is responding again.`,
+    isRetired(guest) ? describeRetirement(name, guest) : words`The guest agent of ${name} is responding again.`,
   ),
 }
 

@@ -1,5 +1,5 @@
 import { isRecord } from '../../json.ts'
-import { upgradeAlertRow } from '../alerts.ts'
+import { splitFinding, upgradeAlertRow } from '../alerts.ts'
 import { upgradeApplicationsRow, upgradeRecordedReset } from './applications.ts'
 import { upgradeDependencyRow } from './dependencies.ts'
 import { upgradeGuestRow } from './guests.ts'
@@ -44,6 +44,7 @@ export function upgradeInput(input: unknown): unknown {
   if (!isRecord(input)) return input
   if (input.kind === 'noted' && input.reset !== undefined)
     return { ...input, reset: tryUpgrade(input.reset, upgradeRecordedReset) }
+  if (input.kind === 'observed') return tryUpgrade(input, splitFinding)
   if (input.kind === 'service-changes') return { ...input, changes: upgradeChanges(input.changes) }
   return input.kind === 'pair' && input.rows !== undefined ? { ...input, rows: upgradeChanges(input.rows) } : input
 }

@@ -1,18 +1,17 @@
 import type { AlertRecord, Stake } from '../../alert-catalog/built-in-types.ts'
 import { type BuiltInAlertName, isAlert, toRecordKey } from '../../alert-catalog/names.ts'
+import { type AlertText, addAfterword, mapAlertText, omitAdvice, toAlertText } from '../../alert-catalog/text.ts'
 import type { AlertSeverity, Incident, Labels } from '../../alert-catalog/types.ts'
 import { computeFingerprint } from '../../alerts/fingerprint.ts'
-import { getAlertDescription, getAlertSummary } from '../../alerts/incidents/incident.ts'
+import { getAlertSummary, getAlertText } from '../../alerts/incidents/incident.ts'
 import { buildAlertLabels } from '../../alerts/own/build-update.ts'
-import { findAlertCondition, findAlertDefinition } from '../../alerts/own/catalog.ts'
+import { ensureFullStop, findAlertCondition, findAlertDefinition } from '../../alerts/own/catalog.ts'
 import { AlertContext } from '../../alerts/own/condition.ts'
 import { findFiringRecord, withCurrentDescription } from '../../alerts/own/current-text.ts'
-import { withoutFirstStep } from '../../alerts/own/first-step.ts'
 import { describeStoppedGuest } from '../../checks/guests/guest-down.ts'
 import { adviseOnFailedStart } from '../../checks/guests/losses.ts'
 import { classifyAbsence, isOnServer } from '../../cluster/storage-absences.ts'
-import { formatGuestName, stripFinalPeriod } from '../../format.ts'
-import { type Advice, formatAdvice } from '../../guards/advice.ts'
+import { formatGuestName } from '../../format.ts'
 import { adviseOnBlockedHost, adviseOnLockout } from '../../guards/remedies.ts'
 import { findTargetOperation } from '../../power/arbiter.ts'
 import { findCondition } from '../../power/presence/presence.ts'
@@ -21,6 +20,7 @@ import { listAlertRecords } from '../../state/rows.ts'
 import { wordForSingleNode } from '../../state/single-node.ts'
 import type { State } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
+import { mapStrings, type Words, words } from '../../words.ts'
 import { findAlertStanding, isAboutSleep } from '../down/guest-alerts.ts'
 import { findAlertGuest, findCheckContext } from '../down/site.ts'
 import { stripClusterName } from '../format.ts'
@@ -41,10 +41,14 @@ const MAX_PENDING_MS = 5 * 60_000
 const CLUSTER_REJOIN_TIME_MS = 3 * 60_000
 
 /** Omits the cluster name from a built-in alert's text if the site has only one cluster. */
-function shortenAlertText(text: string, site: ProblemContext | undefined): string {
+function shortenSentence(text: string, site: ProblemContext | undefined): string {
   const [firstCluster, ...others] = site?.clusters ?? []
   const worded = site === undefined ? text : wordForSingleNode(site.state, text)
   return firstCluster === undefined || others.length > 0 ? worded : stripClusterName(worded, firstCluster.cluster)
+}
+
+function shortenAlertText(text: Words | AlertText, site: ProblemContext | undefined): AlertText {
+  return mapAlertText(toAlertText(text), (part) => mapStrings(part, (each) => shortenSentence(each, site)))
 }
 
 /**
@@ -74,20 +78,18 @@ function isBeingRecovered({ state }: ProblemContext, host: string): boolean {
 
 export function toProblemAlert(incident: Incident, site: ProblemContext | undefined): ProblemAlert {
   const { id, fingerprint, labels, severity, status, startsMs, endsMs, muted, source } = incident
-  const reword = (text: string) => (source === 'own' ? shortenAlertText(text, site) : text)
-  const hold = adviseOnCurrentHold(incident, site)
+  const reword = (text: string) => (source === 'own' ? shortenSentence(text, site) : text)
+  const hold = adviseOnCurrentHold(incident, site) ?? adviseOnCurrentLockout(incident, site)
   const record = source === 'own' && site !== undefined ? findFiringRecord(site.state, incident) : undefined
   const { facts = {} } = record?.raised ?? {}
   const alert = rewordGuestAlert(site, {
     ...{ id, fingerprint, labels, severity, status, startsMs, endsMs, muted },
     name: source === 'own' ? (labels.alertname as BuiltInAlertName) : undefined,
     summary: summarizeUnreachableHost(site, labels, status) ?? reword(getAlertSummary(incident)),
-    description: hold === undefined ? reword(describeFinding(incident, site)) : formatAdvice(hold),
-    advice: hold ?? adviseOnCurrentLockout(incident, site),
+    text: hold === undefined ? describeFinding(incident, site, facts.sharedSentence) : { finding: hold },
     acknowledgedBy: incident.acknowledged?.by,
     stake: source === 'own' ? findStake(labels, site, record) : undefined,
     applicationNames: facts.applicationNames,
-    details: facts.details,
     isLastingRelapse: Boolean(facts.relapsedMs && !facts.orderFailedMs),
     ...(facts.extent !== undefined && { hasExtent: true }),
     ...(source === 'own' && site !== undefined && describeServerAbsence(site, labels)),
@@ -134,34 +136,29 @@ function findStake(
 }
 
 function rewordGuestAlert(site: ProblemContext | undefined, alert: ProblemAlert): ProblemAlert {
-  const { name, labels, guestState, isBooting, guestTitle = labels.guest } = alert
+  const { name, labels, guestState, isBooting, guestTitle = labels.guest ?? '' } = alert
   if (name === 'ProxmoxGuestHung' || name === 'PveGuestStuck') return withConsole(alert)
   if (name === 'PveGuestDown' && alert.stoppedAgainMs !== undefined)
     return describeLatestStop({ ...alert, summary: `${guestTitle} is down again` }, site)
   if (name === 'PveGuestDown' && isBooting)
-    return { ...alert, description: `${guestTitle} has been started, but has not shown a sign of life yet.` }
+    return {
+      ...alert,
+      text: { finding: words`${[{ guestTitle }]} has been started, but has not shown a sign of life yet.` },
+    }
   if (guestState !== 'intended') return describeLatestStop(alert, site)
   if (isAboutSleep(site, labels)) return { ...alert, summary: `${guestTitle} has gone to sleep` }
   if (name !== 'PveGuestDown') return alert
   return {
     ...alert,
     summary: `${guestTitle} was stopped on purpose, and will be left off`,
-    description: `${withoutAdvice(alert.description, name)} If it should stay off, tag it no-alert.`,
+    text: addAfterword(omitAdvice(alert.text), 'If it should stay off, tag it no-alert.'),
   }
 }
 
 /** Says why the message about a VM that shows no sign of life makes no sound. */
 function withConsole(alert: ProblemAlert): ProblemAlert {
-  const { quiet, description } = alert
-  return quiet?.code === 'console' ? { ...alert, description: `${description} ${quiet.sentence}` } : alert
-}
-
-/** Removes the advice from an alert's description, for a problem in which the owner need not act. That for a kill prevents the next one. */
-export function withoutAdvice(description: string, name = ''): string {
-  const { firstStep } = findAlertDefinition(name) ?? {}
-  return firstStep === undefined || isAlert(name, 'PveGuestOomKilled')
-    ? description
-    : withoutFirstStep(description, firstStep)
+  const { quiet, text } = alert
+  return quiet?.code === 'console' ? { ...alert, text: addAfterword(text, quiet.sentence) } : alert
 }
 
 /**
@@ -171,12 +168,12 @@ export function withoutAdvice(description: string, name = ''): string {
 function adviseOnCurrentHold(
   { source, status, labels }: Incident,
   site: ProblemContext | undefined,
-): Advice | undefined {
+): Words | undefined {
   const { alertname, host = '' } = labels
   if (site === undefined || source !== 'own' || !isAlert(alertname, 'ProxmoxRecoveryHeld') || status !== 'firing')
     return undefined
   const liveHost = site.state.liveHosts[host]
-  if (liveHost?.verdict === 'up' || isBeingRecovered(site, host)) return { text: '' }
+  if (liveHost?.verdict === 'up' || isBeingRecovered(site, host)) return ''
   const codes = liveHost?.refusals.map(({ code }) => code) ?? []
   return codes.length === 0 ? undefined : adviseOnBlockedHost(site.state, host, codes)
 }
@@ -194,26 +191,28 @@ function describeLatestStop(alert: ProblemAlert, site: ProblemContext | undefine
   const context = findCheckContext(site, labels.cluster)
   if (guest === undefined || context === undefined) return alert
   const usualAdvice = alert.stoppedAgainMs === undefined ? undefined : findAlertDefinition(name)?.firstStep
-  const advice = adviseOnFailedStart(guest, context)?.firstStep ?? usualAdvice
-  return advice === undefined ? alert : { ...alert, description: `${describeStoppedGuest(guest, context)} ${advice}` }
+  const ownAdvice = adviseOnFailedStart(guest, context)?.firstStep
+  const advice = ownAdvice ?? usualAdvice
+  if (advice === undefined) return alert
+  return {
+    ...alert,
+    text: { finding: describeStoppedGuest(guest, context), advice, keepsAdvice: advice === ownAdvice },
+  }
 }
 
 /** A problem words the state of its hosts and UPSes itself, so only the text of a reported finding is followed. */
-function describeFinding(incident: Incident, site: ProblemContext | undefined): string {
+function describeFinding(incident: Incident, site: ProblemContext | undefined, shared: Words | undefined): AlertText {
+  if (incident.source !== 'own') return getAlertText(incident)
   const isFinding = site !== undefined && findFiringRecord(site.state, incident)?.raised?.holds
-  return getAlertDescription(isFinding ? withCurrentDescription(incident, site) : incident)
+  const text = getAlertText(isFinding ? withCurrentDescription(incident, site) : incident)
+  return shortenAlertText({ ...text, sharedFinding: shared && ensureFullStop(shared) }, site)
 }
 
-function describeAlertGuest(site: ProblemContext, labels: Labels): Partial<ProblemAlert> {
-  const { alertname = '', cluster, vmid } = labels
+function describeAlertGuest(site: ProblemContext, labels: Labels): Pick<ProblemAlert, 'guestTitle'> {
+  const { vmid } = labels
   const ids = vmid === undefined ? [labels.guest ?? ''] : [`qemu/${vmid}`, `lxc/${vmid}`]
   const [guest] = ids.flatMap((id) => findAlertGuest(site, { ...labels, guest: id }) ?? [])
-  if (guest === undefined) return {}
-  const shared = site.state.alerts[`${alertname}/${cluster}/${guest.id}`]?.raised?.facts?.sharedSentence
-  return {
-    guestTitle: formatGuestName(guest),
-    sharedDescription: shared && `${stripFinalPeriod(shared)}. ${findAlertDefinition(alertname)?.firstStep}`,
-  }
+  return guest === undefined ? {} : { guestTitle: formatGuestName(guest) }
 }
 
 /**
@@ -296,8 +295,8 @@ function recordToProblemAlert(
     stake: findStake(labels, site, record),
     summary:
       summarizeUnreachableHost(site, labels, 'firing') ??
-      shortenAlertText(firedAlert?.summary ?? condition.summary(context, subject, record), site),
-    description: raised === undefined ? '' : shortenAlertText(condition.describe(context, subject, record), site),
+      shortenSentence(firedAlert?.summary ?? condition.summary(context, subject, record), site),
+    text: shortenAlertText(raised === undefined ? '' : condition.describe(context, subject, record), site),
     startsMs: Math.round(since.wallMs),
     ...findAlertStanding(site, labels, since.wallMs),
     guestTitle: describeAlertGuest(site, labels).guestTitle,

@@ -24,18 +24,18 @@ export function rewordRestart(alert: ProblemAlert, site: ProblemContext | undefi
   const { stage, isOrdered } = site.state.guestApplications[`${labels.cluster}/${labels.guest}`]?.restart ?? {}
   if (name !== 'PveApplicationRestart') {
     if (status !== 'firing') return alert
-    if (stage === 'sent' && isOrdered) return { ...alert, description: RESTARTING }
+    if (stage === 'sent' && isOrdered) return { ...alert, text: { finding: RESTARTING } }
     return isRestartWithheld(site, labels) ? { ...alert, isRestartWithheld: true } : alert
   }
   const summary = `An application in ${guestTitle} is down`
   if (status !== 'firing') return { ...alert, summary }
   if (stage === 'announced')
     return { ...alert, summary: `${guestTitle} will be restarted in five minutes`, isAnnouncement: true }
-  const description =
+  const finding =
     stage === 'sent'
       ? describeRestart(site, labels, isOrdered)
       : `${stage === 'cancelled' ? 'The restart of the guest was cancelled' : 'No restart of the guest is planned now'}.`
-  return { ...alert, summary, description }
+  return { ...alert, summary, text: { finding } }
 }
 
 function isRestartWithheld(site: ProblemContext, labels: Labels): boolean {

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { MINUTE, NOON } from '../../../../test/faces/clock.ts'
 import { healthySiteState } from '../../../../test/faces/situation.ts'
+import { formatAlertText } from '../../alert-catalog/text.ts'
 import type { ClusterModel } from '../../cluster/model-types.ts'
 import type { ProblemAlert } from '../types.ts'
 import { alertToCause, findCause, listCauses } from './causes.ts'
@@ -18,12 +19,12 @@ test('a storage for which several guests wait names each of their nodes once', (
       status: 'firing',
       severity: 'warning',
       summary: '',
-      description: '',
+      text: { finding: '' },
       startsMs: NOON.wallMs,
     }),
   )
   const [cause] = listCauses({ state: healthySiteState(), now: NOON, clusters: [model] }, alerts)
-  expect(cause?.detail).toContain('is inactive on pve1 and pve2.')
+  expect(formatAlertText(cause?.detail ?? '')).toContain('is inactive on pve1 and pve2.')
 })
 
 test.each([
@@ -35,7 +36,7 @@ test.each([
   'a %s job on %s that fails %i minutes after a damaged backup shares its problem: %s',
   (kind, server, minutes, is) => {
     const toAlert = (name: string, labels: object, startsMs: number) =>
-      ({ name, labels: { alertname: name, ...labels }, startsMs }) as unknown as ProblemAlert
+      ({ name, labels: { alertname: name, ...labels }, text: { finding: '' }, startsMs }) as unknown as ProblemAlert
     const damage = alertToCause(toAlert('PbsVerificationFailed', { server: 'vault' }, NOON.wallMs))
     const job = toAlert('PbsJobFailed', { kind, server }, NOON.wallMs + minutes * MINUTE)
     expect(findCause({ state: healthySiteState(), now: NOON, clusters: [] }, job, [damage]) === damage).toBe(is)

@@ -1,6 +1,7 @@
 import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import { isAlert } from '../../alert-catalog/names.ts'
 import { severityRank } from '../../alert-catalog/severity.ts'
+import { formatAlertText } from '../../alert-catalog/text.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import { computeFingerprint } from '../../alerts/fingerprint.ts'
 import { BUILT_IN_ALERTS } from '../../alerts/own/catalog.ts'
@@ -21,7 +22,14 @@ import {
   isClusterSilent,
   listAlertGuests,
 } from '../down/site.ts'
-import { formatNameList, formatNamesWithState, formatStorageName, listGuestTitles, listNodeLabels } from '../format.ts'
+import {
+  formatNameList,
+  formatNamesWithState,
+  formatStorageName,
+  hasText,
+  listGuestTitles,
+  listNodeLabels,
+} from '../format.ts'
 import type { ProblemAlert } from '../types.ts'
 import { findApplicationOutage } from './applications.ts'
 import {
@@ -132,10 +140,14 @@ function combineAlertsIntoCause(cause: Cause, alerts: readonly ProblemAlert[]): 
   if (cause.kind !== 'storage') return cause
   const clusterWideAlert = alerts.find(({ labels }) => labels.node === undefined)
   if (clusterWideAlert !== undefined)
-    return { ...cause, detail: clusterWideAlert.description, milestones: ALL_NODES_MILESTONES }
+    return {
+      ...cause,
+      detail: hasText(clusterWideAlert) ? clusterWideAlert.text : '',
+      milestones: ALL_NODES_MILESTONES,
+    }
   const nodes = formatNameList(listNodeLabels(alerts))
-  const detail = `${formatStorageName(cause)} is inactive on ${nodes}. ${BUILT_IN_ALERTS.PveStorageInactive.firstStep}`
-  return { ...cause, detail }
+  const finding = `${formatStorageName(cause)} is inactive on ${nodes}.`
+  return { ...cause, detail: { finding, advice: BUILT_IN_ALERTS.PveStorageInactive.firstStep } }
 }
 
 /**
@@ -470,20 +482,13 @@ function describeDependentGuests(site: ProblemContext, { cluster, storage = '', 
 }
 
 /** Creates a root cause from an alert, so that the alert can be shown as a problem of its own. */
-export function alertToCause({
-  fingerprint,
-  labels,
-  severity,
-  summary,
-  description,
-  startsMs,
-}: ProblemAlert): PlainCause {
+export function alertToCause({ fingerprint, labels, severity, summary, text, startsMs }: ProblemAlert): PlainCause {
   const { host, cluster, guest, storage } = labels
   return {
     ...{ id: `alert/${fingerprint}`, kind: 'alert', planned: false, severity, sinceMs: startsMs },
     ...{ labels, host, cluster, guest, storage },
     title: summary,
-    detail: description === '' || description === summary ? undefined : description,
+    detail: ['', summary].includes(formatAlertText(text)) ? undefined : text,
   }
 }
 
@@ -501,7 +506,7 @@ function listAwaitedStorages(site: ProblemContext, alerts: readonly ProblemAlert
       const storage = findMissingStorage(guest, model)
       if (storage === undefined || reported.has(storage)) return []
       const labels = { alertname: name, cluster: model.cluster, node: guest.node, storage }
-      const texts = { summary: `${formatStorageName(labels)} is not active`, description: '' }
+      const texts = { summary: `${formatStorageName(labels)} is not active`, text: { finding: '' } }
       const state = { status: 'firing', severity: 'critical', isPending: true } as const
       return [{ ...texts, ...state, name, labels, startsMs, fingerprint: computeFingerprint(labels) }]
     })

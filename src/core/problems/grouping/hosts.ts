@@ -3,7 +3,7 @@ import type { GuardCode } from '../../codes.ts'
 import { describeGuestReply } from '../../evidence/guest-replies.ts'
 import { describeEvidence } from '../../evidence/observe.ts'
 import { stripFinalPeriod } from '../../format.ts'
-import { type Advice, formatAdvice } from '../../guards/advice.ts'
+import { adviseOrder } from '../../guards/advice.ts'
 import { adviseOnBlockedHost, adviseOnGuards, adviseOnOwnHost, formatReasons } from '../../guards/remedies.ts'
 import { offPeriodEnd } from '../../operations/off-period.ts'
 import { ASSUMED_BOOT_MS } from '../../plan/ups/site-model.ts'
@@ -19,6 +19,7 @@ import { listOperations, listRequests } from '../../state/rows.ts'
 import { isSingleNode } from '../../state/single-node.ts'
 import type { LiveHostState, State } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
+import { joinWords } from '../../words.ts'
 import { isPortClosed } from '../down/closed-port.ts'
 import {
   assessRecovery,
@@ -153,7 +154,7 @@ function describeRecovery(
   site: ProblemContext,
   host: HostPolicy,
   recovery: Recovery,
-): Pick<Cause, 'doing' | 'due' | 'action' | 'advice'> {
+): Pick<Cause, 'doing' | 'due' | 'action'> {
   const { state } = site
   const cycles = state.hosts[host.name]?.outage?.cycles ?? 0
   switch (recovery.kind) {
@@ -183,7 +184,7 @@ function describeRecovery(
       const mayBeInFirmware = getPresence(state, host, site.now).firmwareUntil !== undefined
       return {
         doing: recovery.lasting.join() === 'dry-run' ? describeDryRun(site, host.name, recovery.codes) : undefined,
-        ...toAction(mayBeInFirmware ? { ...advice, text: `${FIRMWARE_WARNING} ${advice.text}` } : advice),
+        action: mayBeInFirmware ? joinWords([FIRMWARE_WARNING, advice]) : advice,
       }
     }
     case 'waiting':
@@ -191,12 +192,10 @@ function describeRecovery(
       if (recovery.codes.length === 0) return { doing: 'A power cycle is about to begin' }
       return {
         doing: `No power cycle yet, because ${formatReasons(state, host.name, recovery.codes)}`,
-        ...(recovery.kind === 'held' && toAction(adviseOnGuards(state, host.name, recovery.codes))),
+        ...(recovery.kind === 'held' && { action: adviseOnGuards(state, host.name, recovery.codes) }),
       }
   }
 }
-
-const toAction = (advice: Advice) => ({ action: formatAdvice(advice), advice })
 
 /** This is part of the advice, because a long message leaves the progress out. */
 const FIRMWARE_WARNING = 'It may be updating its firmware.'
@@ -204,10 +203,10 @@ const FIRMWARE_WARNING = 'It may be updating its firmware.'
 function describeFirmwareWait({ formatTime = formatUtcTime }: ProblemContext, { name }: HostPolicy, untilMs: number) {
   return {
     doing: 'It has not come back from its reboot',
-    ...toAction({
-      text: `${FIRMWARE_WARNING} Its power cycle is due ${formatTime(untilMs)}. Check its console. If it needs longer, run \`proxmox-watchdog maintenance ${name} --for 2h\`. If it hangs,`,
-      order: { kind: 'power-cycle', target: name },
-    }),
+    action: adviseOrder(
+      `${FIRMWARE_WARNING} Its power cycle is due ${formatTime(untilMs)}. Check its console. If it needs longer, run \`proxmox-watchdog maintenance ${name} --for 2h\`. If it hangs,`,
+      { kind: 'power-cycle', target: name },
+    ),
   }
 }
 

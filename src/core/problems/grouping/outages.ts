@@ -1,6 +1,7 @@
 import { getDependencies, listServices } from '../../dependencies/queries.ts'
 import { getRoundState } from '../../state/initial.ts'
 import { elapsedMs, MINUTE_MS } from '../../time.ts'
+import { formatWords } from '../../words.ts'
 import { findCheckContext } from '../down/site.ts'
 import { formatNameList, formatNamesWithState } from '../format.ts'
 import { describeMissingGuests } from './guests.ts'
@@ -138,7 +139,7 @@ function formatOutageTitle(
 
 /** The texts of a part call its host "it", which is unclear under a title about several. */
 function describeSeveral(parts: readonly OutageCause[]): Partial<OutageCause> {
-  const byAction = Map.groupBy(parts, ({ action }) => action)
+  const byAction = Map.groupBy(parts, ({ action }) => action && formatWords(action))
   const actions = [...byAction].flatMap(([action, group]) => {
     const names = formatNameList(group.flatMap(({ host }) => host ?? []))
     return action === undefined ? [] : `${names && `For ${names}: `}${action}`

@@ -5,14 +5,14 @@ import { getNodeTimes } from '../../cluster/node-times.ts'
 import { formatGuestName } from '../../format.ts'
 import { nodeToHostName } from '../../state/node-hosts.ts'
 import { findCheckContext } from '../down/site.ts'
-import { formatNamesWithState } from '../format.ts'
+import { formatNamesWithState, hasText } from '../format.ts'
 import type { ProblemAlert } from '../types.ts'
 import type { ProblemContext } from './types.ts'
 
 // One of two nodes has no quorum by itself. This file says what that means for its guests, and gives the way out.
 
 export function adviseSurvivor(alert: ProblemAlert, site: ProblemContext | undefined): ProblemAlert {
-  const { name, status, labels, description } = alert
+  const { name, status, labels } = alert
   if (site === undefined || name !== 'PveQuorumLost' || status !== 'firing' || labels.node !== undefined) return alert
   const context = findCheckContext(site, labels.cluster)
   if (context?.model.nodes.length !== 2) return alert
@@ -33,7 +33,7 @@ export function adviseSurvivor(alert: ProblemAlert, site: ProblemContext | undef
       ? `${survivor.name} has no quorum without ${other.name}, so it cannot start guests, and resets itself if HA is active on it.`
       : `${formatNamesWithState(waiting, 'down')}, because ${survivor.name} starts no guest without ${other.name}.`
   const isUnreachable = site.state.liveHosts[nodeToHostName(site.state, cluster, other.name)]?.verdict === 'down'
-  const network = isUnreachable ? [] : [BUILT_IN_ALERTS.PveQuorumLost.firstStep]
+  const advice = isUnreachable ? undefined : BUILT_IN_ALERTS.PveQuorumLost.firstStep
   const wayOut = `Once ${other.name} is certainly off, log in to ${survivor.name} and run \`pvecm expected 1\`.`
-  return description === '' ? alert : { ...alert, description: [harm, ...network, wayOut].join(' ') }
+  return hasText(alert) ? { ...alert, text: { finding: harm, advice, afterword: wayOut } } : alert
 }

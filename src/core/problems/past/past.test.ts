@@ -29,7 +29,7 @@ const alert = (name: string, from: number, to?: number): ProblemAlert => ({
   labels: { host: 'pve1' },
   severity: 'warning',
   summary: 'It is down',
-  description: '',
+  text: { finding: '' },
   status: to === undefined ? 'firing' : 'resolved',
   startsMs: from * MINUTE_MS,
   endsMs: to && to * MINUTE_MS,
@@ -138,7 +138,7 @@ test.each([
 ])('the line for %s names the application if it can', (name, summary, description, subject) => {
   const problems = listPastProblems(
     [],
-    [{ ...alert(name, 1, 48), summary, description, guestTitle: 'media (107)' }],
+    [{ ...alert(name, 1, 48), summary, text: { finding: description }, guestTitle: 'media (107)' }],
     [],
   )
   expect(problems.map(describePastProblem)).toEqual([`${subject} in media (107) was down for 47 min`])

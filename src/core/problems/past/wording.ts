@@ -1,4 +1,5 @@
 import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
+import { formatAlertText } from '../../alert-catalog/text.ts'
 import { capitalize, formatCount, formatList } from '../../format.ts'
 import { formatNameList, formatRoundedDuration, listGuestTitles } from '../format.ts'
 import { countFailuresSince } from '../grouping/downtime.ts'
@@ -71,7 +72,7 @@ function describeDeadApplications(problem: PastProblem): string {
   const toTitle = ({ guestTitle, labels }: ProblemAlert) => guestTitle ?? `guest ${labels.vmid ?? labels.guest}`
   const guests = guestTitles.length > 0 ? guestTitles : [...new Set(alerts.map(toTitle))]
   const names = problem.record?.applicationNames ?? [
-    ...new Set(alerts.flatMap((alert) => findApplicationNames(alert, problem.cause.detail))),
+    ...new Set(alerts.flatMap((alert) => findApplicationNames(alert, formatAlertText(problem.cause.detail ?? '')))),
   ]
   const subject = guests.length > 1 ? 'Applications' : capitalize(formatNameList(names) || 'an application')
   const verb = guests.length > 1 || names.length > 1 ? 'were' : 'was'

@@ -15,7 +15,14 @@ test('a guest that its owner has stopped gets one silent reminder, after a day',
     sinceMs: 0,
     mayBeIntended: true,
   }
-  const alert = { ...common, id: 1, status: 'firing', summary: 'Stopped', description: '', guestState: 'intended' }
+  const alert = {
+    ...common,
+    id: 1,
+    status: 'firing',
+    summary: 'Stopped',
+    text: { finding: '' },
+    guestState: 'intended',
+  }
   const context = {
     record: { cause, members: [{ id: 1, role: 'worse' }] },
     members: [{ alert, role: 'worse' }],
@@ -50,7 +57,16 @@ test('a ring that has not arrived is owed only if its problem has ended badly', 
 const STORAGE = { id: 'nas', kind: 'storage', title: 'No NAS', severity: 'critical', action: 'Check it.', sinceMs: 0 }
 const toMember = (id, name, labels = {}) => ({
   role: 'effect',
-  alert: { id, name, labels, severity: 'critical', status: 'firing', summary: name, description: '', startsMs: 0 },
+  alert: {
+    id,
+    name,
+    labels,
+    severity: 'critical',
+    status: 'firing',
+    summary: name,
+    text: { finding: '' },
+    startsMs: 0,
+  },
 })
 const NOT_STARTED = toMember(1, 'PveGuestNotStarted')
 const GUEST_DOWN = toMember(2, 'PveGuestDown', { cluster: 'main', guest: 'qemu/100' })

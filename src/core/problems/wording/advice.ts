@@ -1,13 +1,15 @@
 import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
+import { joinAlertText } from '../../alert-catalog/text.ts'
+import { joinWords } from '../../words.ts'
 import { PATIENCE_MS } from '../down/records.ts'
-import { formatNameList, formatRoundedDuration } from '../format.ts'
+import { formatNameList, formatRoundedDuration, hasText } from '../format.ts'
 import type { Situation } from '../grouping/situation.ts'
 import { asOutage, type Cause } from '../grouping/types.ts'
 import { listNeeds, type Need } from '../loudness/status.ts'
 import type { Problem } from '../types.ts'
 
 /** Says what the owner should do. There is no action if the owner is not needed, or if an alert's description says it. */
-export function advise(situation: Situation): Pick<Problem, 'action' | 'advice'> {
+export function advise(situation: Situation): Problem['action'] {
   const { cause } = situation
   const needs = listNeeds(situation)
   const has = (kind: Need['kind']) => needs.some((need) => need.kind === kind)
@@ -15,14 +17,14 @@ export function advise(situation: Situation): Pick<Problem, 'action' | 'advice'>
   const stuck = situation.down.filter(({ kind, repair }) => kind === 'host' && repair === 'none')
   if (cause.kind === 'power' && stuck.length > 0) {
     const names = formatNameList(stuck.flatMap(({ host }) => host ?? []))
-    return { action: `Restart ${names} by hand, because the watchdog cannot. ${cause.action ?? ''}`.trim() }
+    return joinWords([`Restart ${names} by hand, because the watchdog cannot.`, cause.action])
   }
   const alert = unhandled.findLast(({ role }) => role === 'person')?.alert
-  if (alert?.description) return { action: alert.description, advice: alert.advice }
-  if (cause.action) return { action: cause.action, advice: cause.advice }
-  if (has('overdue') && unhandled.length === 0) return { action: adviseOnDelay(cause) }
+  if (alert !== undefined && hasText(alert)) return joinAlertText(alert.text)
+  if (cause.action) return cause.action
+  if (has('overdue') && unhandled.length === 0) return adviseOnDelay(cause)
   const repeats = needs.find((need) => need.kind === 'repeats')
-  return repeats === undefined ? {} : { action: adviseOnRepeats(cause, repeats) }
+  return repeats && adviseOnRepeats(cause, repeats)
 }
 
 export function adviseOnDelay({ hosts, hasEnded, kind }: Cause): string {

@@ -9,7 +9,7 @@ export const MAX_CONSEQUENCES = 10
 /** A line of a list, and the alert that it stands for. */
 export type Bullet = { readonly sentence: string; readonly alert?: ProblemAlert }
 
-export const truncateLines = (lines: readonly string[]) => limitLines(lines, MAX_CONSEQUENCES)
+export const truncateLines = <Line>(lines: readonly Line[]) => limitLines(lines, MAX_CONSEQUENCES)
 
 /** If many guests have the same alert, this keeps the first and counts the others. */
 export function formatBullets(bullets: readonly Bullet[]): readonly string[] {

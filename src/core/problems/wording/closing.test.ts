@@ -13,7 +13,7 @@ const CAUSE: Cause = {
 }
 
 function member(name: string, fields: Partial<ProblemAlert> = {}, role: AlertRole = 'effect'): ProblemMember {
-  const alert = { name, summary: name, description: '', labels: {}, status: 'resolved', startsMs: 0, ...fields }
+  const alert = { name, summary: name, text: { finding: '' }, labels: {}, status: 'resolved', startsMs: 0, ...fields }
   return { role, alert: alert as ProblemAlert }
 }
 

@@ -1,7 +1,8 @@
 import { reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import type { AlertNames } from '../../alert-catalog/names.ts'
+import { formatAlertText } from '../../alert-catalog/text.ts'
 import { ALL_CLEAR } from '../../ups/report.ts'
-import { formatPastSummary, formatRoundedDuration, mergeGuestDescriptions } from '../format.ts'
+import { formatPastSummary, formatRoundedDuration, mergeGuestTexts } from '../format.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import { countFailuresSince } from '../grouping/downtime.ts'
 import { isAboutDelivery, withoutOutlastedBoots } from '../grouping/members.ts'
@@ -90,7 +91,7 @@ function withoutOutdatedGuests(ending: ResolutionSummary, { nowMs }: MessageCont
  */
 function describeOutcomes(members: readonly ProblemMember[]): readonly string[] {
   const alerts = withoutOutlastedBoots(members).map(({ alert }) => alert)
-  return alerts.length > 1 ? truncateLines(mergeGuestDescriptions(alerts)) : []
+  return alerts.length > 1 ? truncateLines(mergeGuestTexts(alerts).map((text) => formatAlertText(text))) : []
 }
 
 function formatSection(heading: string, bullets: readonly Bullet[]): readonly string[] {

@@ -1,4 +1,5 @@
 import { capitalize } from '../../format.ts'
+import { type Face, formatWords, type Words } from '../../words.ts'
 
 /** The commands that the page can replace, each with what to do there. `NAME` stands for the command's argument. */
 export const PAGE_STEPS: Readonly<Record<string, string>> = {
@@ -28,6 +29,11 @@ export function formatCommands(line: string, hasPage: boolean): string {
     if (step === undefined) return advice
     return `${verb === 'Run' ? capitalize(step) : step} in the web UI`
   })
+}
+
+/** Prints the lines of a message for a person. */
+export function formatMessageLines(lines: readonly Words[], hasPage: boolean, face?: Face): string[] {
+  return lines.map((line) => formatCommands(formatWords(line, face), hasPage))
 }
 
 function findPageStep(command: string): string | undefined {

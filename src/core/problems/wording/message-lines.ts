@@ -1,19 +1,21 @@
 import { isAlert } from '../../alert-catalog/names.ts'
 import { isCriticalOrWorse } from '../../alert-catalog/severity.ts'
+import { type AlertText, formatAlertText, joinAlertText, omitAdvice, toAlertText } from '../../alert-catalog/text.ts'
 import { findAlertDefinition } from '../../alerts/own/catalog.ts'
 import { isCheckAlert } from '../../checks/catalog.ts'
 import { formatCount } from '../../format.ts'
 import { skipStep } from '../../time.ts'
+import { formatWords, isSameWords, joinWords, type Words, words } from '../../words.ts'
 import { isClockRunning, PATIENCE_MS } from '../down/records.ts'
 import {
   formatProgressText,
   formatRoundedDuration,
+  hasText,
   listGuestTitles,
   MAX_NAMES,
-  mergeGuestDescriptions,
+  mergeGuestTexts,
   stripTitlePrefix,
 } from '../format.ts'
-import { withoutAdvice } from '../grouping/alerts.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import { isRepairNotice, isRestatement } from '../grouping/members.ts'
 import { type Cause, isOutage, type ProblemMember } from '../grouping/types.ts'
@@ -67,7 +69,7 @@ export function formatLines(outline: Outline): Lines {
   const mayBeLong = cause.kind === 'group' && !isCriticalOrWorse(problem.severity)
   for (const form of FORMS) {
     const composed = composeLines(outline, form)
-    if (mayBeLong || [title, ...composed.lines].join(' ').split(' ').length <= MAX_WORDS) return composed
+    if (mayBeLong || formatWords(joinWords([title, ...composed.lines])).split(' ').length <= MAX_WORDS) return composed
   }
   return composeLines(outline, BRIEFEST)
 }
@@ -79,26 +81,23 @@ function composeLines(outline: Outline, form: Form): Lines {
     ? selectLeading(outline)
     : urgent.slice(cause.kind === 'group' ? 0 : -MAX_CONSEQUENCES)
   const action = chooseAction(outline)
-  // A message gives its advice once, and none while the owner is not needed.
-  const hasOtherAdvice = ({ description, isHeldUp }: ProblemAlert) =>
-    handling === '' ? action !== undefined && description !== action : !isHeldUp
-  const shorten = (alert: ProblemAlert) =>
-    form.omitsProbes && alert.description !== action ? withoutProbes(alert) : alert
-  const descriptions = describeAlerts(
-    outline,
-    described
-      .map(shorten)
-      .map((alert) =>
-        hasOtherAdvice(alert)
-          ? { ...alert, description: withoutAdvice(alert.description, alert.name), sharedDescription: undefined }
-          : alert,
-      ),
-  )
-  const actionDescription = descriptions.find((description) => action !== undefined && description.includes(action))
-  const actionLine = action === undefined ? '' : `Action required: ${actionDescription ?? action}`
+  const isAction = (text: Words | AlertText | undefined) =>
+    action !== undefined && text !== undefined && isSameWords(joinAlertText(text), action)
+  const shorten = (alert: ProblemAlert): ProblemAlert => {
+    const text = form.omitsProbes && !isAction(alert.text) ? { ...alert.text, details: undefined } : alert.text
+    // A message gives its advice once, and none while the owner is not needed.
+    const hasOtherAdvice = handling === '' ? action !== undefined && !isAction(text) : !alert.isHeldUp
+    return { ...alert, text: hasOtherAdvice ? { ...omitAdvice(text), sharedFinding: undefined } : text }
+  }
+  const descriptions = describeAlerts(outline, described.map(shorten))
+  const actionDescription = descriptions.find(({ text }) => isAction(text) || isAction(text.advice))
+  const actionLine =
+    action === undefined
+      ? ''
+      : words`Action required: ${actionDescription ? joinDescription(actionDescription) : action}`
   const lines = [
     ...descriptions.map((description) =>
-      description === actionDescription ? actionLine : stripTitlePrefix(description, title),
+      description === actionDescription ? actionLine : stripTitlePrefix(joinDescription(description), title),
     ),
     ...describeCause(outline, form),
     actionDescription === undefined ? actionLine : '',
@@ -109,70 +108,83 @@ function composeLines(outline: Outline, form: Form): Lines {
       ? `• ${formatCount(context.inhibitedCount, 'more alert is', 'more alerts are')} inhibited by this problem`
       : '',
   ]
-  return { lines: [...new Set(lines)].filter((line) => line !== ''), actionLine: actionLine || undefined }
-}
-
-function withoutProbes(alert: ProblemAlert): ProblemAlert {
-  const { description, details } = alert
-  return details === undefined ? alert : { ...alert, description: description.replace(` ${details}`, '') }
+  const distinct = new Map(lines.map((line) => [formatWords(line), line]))
+  distinct.delete('')
+  return { lines: [...distinct.values()], actionLine: distinct.get(formatWords(actionLine)) }
 }
 
 function selectLeading({ cause, urgent, lead = urgent.at(-1), problem }: Outline): readonly ProblemAlert[] {
-  if (cause.kind !== 'group') return urgent.filter((alert) => alert === lead || alert.description === problem.action)
+  if (cause.kind !== 'group')
+    return urgent.filter((alert) => alert === lead || isSameWords(joinAlertText(alert.text), problem.action))
   // An owner who counts on a restart has to learn that there will be none.
   const chosen = [...urgent, lead].findLast((alert) => alert?.isRestartWithheld) ?? lead
   // The applications of a guest share one description.
-  return urgent.filter(({ description }) => description === chosen?.description)
+  return urgent.filter(({ text }) => isSameWords(joinAlertText(text), chosen && joinAlertText(chosen.text)))
 }
+
+const findUsualAdvice = (name: string | undefined) => findAlertDefinition(name ?? '')?.firstStep
 
 /** The advice of the leading alert says more than that for any repair that is late. */
-function chooseAction({ cause, problem: { action }, lead }: Outline): string | undefined {
-  const { firstStep } = findAlertDefinition(lead?.name ?? '') ?? {}
-  const hasAdvice = firstStep !== undefined && lead?.description.includes(firstStep)
-  return hasAdvice && action === adviseOnDelay(cause) ? firstStep : action
+function chooseAction({ cause, problem: { action }, lead }: Outline): Words | undefined {
+  const usualAdvice = findUsualAdvice(lead?.name)
+  const hasAdvice = usualAdvice !== undefined && isSameWords(lead?.text.advice, usualAdvice)
+  return hasAdvice && action === adviseOnDelay(cause) ? usualAdvice : action
 }
 
+/** `heading` names the subject of a text that does not. */
+type Description = { readonly heading?: string; readonly text: AlertText }
+
+const joinDescription = ({ heading, text }: Description) => joinWords([heading, joinAlertText(text)])
+
 /** Describes the alerts, newest first unless they are merged. Only the first gives the advice that they share. */
-function describeAlerts({ cause, title, lead }: Outline, alerts: readonly ProblemAlert[]): readonly string[] {
+function describeAlerts({ cause, title, lead }: Outline, alerts: readonly ProblemAlert[]): readonly Description[] {
+  const usualAdvice = findUsualAdvice(lead?.name)
   const isMerged = (cause.kind === 'group' && alerts.length > 1) || listGuestTitles(alerts).length > MAX_NAMES
-  if (isMerged && isStandingNotice(cause)) return [findAlertDefinition(lead?.name ?? '')?.firstStep ?? '']
+  if (isMerged && isStandingNotice(cause)) return [{ text: { finding: '', advice: usualAdvice } }]
   // Only the description of a check names its subject. The others rely on their summary.
-  const describe = ({ name, summary, description }: ProblemAlert) =>
-    description !== '' && (summary === title || isCheckAlert(name ?? ''))
-      ? description
-      : `${summary}. ${description}`.trim()
-  const descriptions = isMerged ? truncateLines(mergeGuestDescriptions(alerts)) : alerts.map(describe).toReversed()
-  return descriptions.map((description, index) => (index === 0 ? description : withoutAdvice(description, lead?.name)))
+  const describe = ({ name, summary, text }: ProblemAlert): Description =>
+    hasText({ text }) && (summary === title || isCheckAlert(name ?? '')) ? { text } : { heading: `${summary}.`, text }
+  const descriptions = isMerged
+    ? truncateLines(mergeGuestTexts(alerts)).map((text) => ({ text: toAlertText(text) }))
+    : alerts.map(describe).toReversed()
+  return descriptions.map((description, index) =>
+    index > 0 && isSameWords(description.text.advice, usualAdvice)
+      ? { ...description, text: omitAdvice(description.text) }
+      : description,
+  )
 }
 
 /** A message that leads with a consequence gives its cause one line. */
-function describeCause({ context, cause, problem, title, urgent, lead }: Outline, form: Form): readonly string[] {
+function describeCause({ context, cause, problem, title, urgent, lead }: Outline, form: Form): readonly Words[] {
   const { doing, due, action, status } = problem
   const progress = doing === undefined ? '' : formatProgressText(doing, due?.what, due && due.atMs - context.nowMs)
   // Which peer misses a node matters only to an owner who has to act.
-  const isPeerReport = isAlert(cause.labels?.alertname, 'PveNodeOffline') && problem.detail?.startsWith(problem.title)
+  const isPeerReport = isAlert(cause.labels?.alertname, 'PveNodeOffline') && beginsWithTitle(problem.detail, problem)
   const detail = status === 'handled' && isPeerReport ? '' : problem.detail
   if (cause.kind === 'group') {
     // The alerts of a group give the advice, unless they still belong to the problem that caused them.
     const isAdviceMissing = urgent.length === 0 && context.record.goneMs === undefined
-    const advice = detail ?? findAlertDefinition(cause.labels?.alertname ?? '')?.firstStep ?? ''
+    const advice = joinAlertText(detail ?? findUsualAdvice(cause.labels?.alertname) ?? '')
     return [isAdviceMissing ? advice : '', progress]
   }
   const isProgressAside = form.omitsAsides && status === 'needs-you'
   if (title === problem.title) {
     // Without an action, the detail has the advice.
     const isDetailShown = !form.omitsDetails || action === undefined || cause.kind === 'power'
-    return [isDetailShown ? (detail ?? '') : '', isProgressAside && action !== undefined ? '' : progress]
+    return [isDetailShown ? joinAlertText(detail ?? '') : '', isProgressAside && action !== undefined ? '' : progress]
   }
   if (lead?.labels.host !== undefined && lead.labels.host === cause.host && action !== undefined) return []
   if (isOutage(cause) && cause.hasEnded) return [`${problem.title}.`]
   const silence = cause.kind === 'power' ? cause.silence : undefined
-  const shownDetail = form.omitsDetails ? silence : detail && withoutAdvice(detail, cause.labels?.alertname)
+  const shownDetail = form.omitsDetails ? silence : detail && omitAdvice(detail)
   // Only the progress says that a cause has cleared.
   const shownProgress = isProgressAside && !cause.hasEnded ? '' : progress
-  const heading = shownDetail?.startsWith(problem.title) ? '' : `${problem.title}.`
-  return [[heading, shownDetail, shownProgress].filter(Boolean).join(' ')]
+  const heading = beginsWithTitle(shownDetail, problem) ? '' : `${problem.title}.`
+  return [joinWords([heading, joinAlertText(shownDetail ?? ''), shownProgress])]
 }
+
+const beginsWithTitle = (detail: Problem['detail'], { title }: Problem) =>
+  formatAlertText(detail ?? '').startsWith(title)
 
 /** Lists the consequences that have no description. */
 function listBullets(outline: Outline, described: readonly ProblemAlert[], form: Form): readonly Bullet[] {

@@ -1,8 +1,9 @@
 import { isAlert } from '../../alert-catalog/names.ts'
 import { highestSeverity, severityRank } from '../../alert-catalog/severity.ts'
+import { omitAdvice } from '../../alert-catalog/text.ts'
 import { computeFingerprint } from '../../alerts/fingerprint.ts'
+import { formatWords, type Words } from '../../words.ts'
 import { formatNameList, formatNamesWithState, listGuestTitles, listNodeLabels } from '../format.ts'
-import { withoutAdvice } from '../grouping/alerts.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import { isCurrentlyUrgent, isLeftBehind, isPrimaryAlert, isUrgentRole } from '../grouping/members.ts'
 import type { RingTopic } from '../grouping/record.ts'
@@ -53,7 +54,7 @@ export function buildProblemText(context: MessageContext): ProblemText {
 }
 
 /** Replaces the call for action in a message that is posted silently, ahead of its ring. */
-export function deferAction({ lines, actionLine }: ProblemText): readonly string[] {
+export function deferAction({ lines, actionLine }: ProblemText): readonly Words[] {
   return lines.map((line) => (line === actionLine ? 'You are needed only if the next probes fail too.' : line))
 }
 
@@ -120,7 +121,7 @@ function describeClearedCause({ record: { cause, goneMs }, members }: MessageCon
     ...cause,
     doing: cause.planned ? undefined : settling,
     improvedMs: goneMs,
-    detail: cause.detail && withoutAdvice(cause.detail, cause.labels?.alertname),
+    detail: cause.detail && omitAdvice(cause.detail),
     ...(isReworded && { title, detail: '' }),
   }
 }
@@ -144,5 +145,7 @@ export function computeMessageDigest(context: MessageContext): string {
   })
   const due = cause.due !== undefined && cause.due.atMs > nowMs ? cause.due.what : undefined
   const refresh = isBattery ? Math.floor((nowMs - cause.sinceMs) / BATTERY_REFRESH_MS) : 0
-  return computeFingerprint({ text: JSON.stringify([title, lines, due, severity, acknowledgedBy, refresh]) })
+  return computeFingerprint({
+    text: JSON.stringify([title, lines.map((line) => formatWords(line)), due, severity, acknowledgedBy, refresh]),
+  })
 }

@@ -1,10 +1,12 @@
 import { findReportedCondition, isApplicationAlert, reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import type { AlertNames } from '../../alert-catalog/names.ts'
 import { highestSeverity } from '../../alert-catalog/severity.ts'
+import { formatAlertText, joinAlertText } from '../../alert-catalog/text.ts'
 import { MINUTE_MS, skipStep } from '../../time.ts'
+import { isSameWords, words } from '../../words.ts'
 import { toGuestRecordKey } from '../down/guests.ts'
 import type { DownRecord } from '../down/types.ts'
-import { mergeGuestDescriptions, splitTitle, stripTitlePrefix } from '../format.ts'
+import { mergeGuestTexts, splitTitle, stripTitlePrefix } from '../format.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import {
   findFirstOfKind,
@@ -204,7 +206,8 @@ export function listReturns({ cause, members }: Situation, named: readonly strin
 
 /** Words a post that says only which guests of a problem are back. */
 export function buildReturnText({ members }: MessageContext, returns: readonly ProblemMember[]): ProblemText {
-  const [first = '', ...others] = mergeGuestDescriptions(withoutOutlastedBoots(returns).map(({ alert }) => alert))
+  const texts = mergeGuestTexts(withoutOutlastedBoots(returns).map(({ alert }) => alert))
+  const [first = '', ...others] = texts.map((text) => formatAlertText(text))
   const { title = first, lines } = splitTitle(first)
   const open = members.filter(isOngoing).map(({ alert }) => ({ sentence: alert.summary, alert }))
   return {
@@ -236,8 +239,8 @@ export function buildAddendum(context: MessageContext, newcomers: readonly Probl
 
 /** Begins a post with the alerts that have become worse, since its title may be about an earlier fault. */
 export function withWorsenings(text: ProblemText, worsened: readonly ProblemAlert[]): ProblemText {
-  const descriptions = worsened.map(({ description }) => description)
+  const descriptions = worsened.map((alert) => joinAlertText(alert.text))
   const repeated = descriptions.flatMap((description) => [description, stripTitlePrefix(description, text.title)])
-  const rest = text.lines.filter((line) => !repeated.includes(line))
-  return { ...text, lines: [...descriptions.map((description) => `Worse than before: ${description}`), ...rest] }
+  const rest = text.lines.filter((line) => !repeated.some((each) => isSameWords(each, line)))
+  return { ...text, lines: [...descriptions.map((description) => words`Worse than before: ${description}`), ...rest] }
 }

@@ -1,8 +1,10 @@
 import { findReportedCondition, reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import { isAlert } from '../../alert-catalog/names.ts'
 import { highestSeverity } from '../../alert-catalog/severity.ts'
+import { formatAlertText, omitAdvice } from '../../alert-catalog/text.ts'
+import { findAdvisedOrder } from '../../guards/advice.ts'
 import { isOverdue } from '../down/records.ts'
-import { withoutAdvice } from '../grouping/alerts.ts'
+import { hasText } from '../format.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import { isCurrentlyUrgent, isOngoing, isUrgentRole } from '../grouping/members.ts'
 import type { Situation } from '../grouping/situation.ts'
@@ -35,7 +37,7 @@ export function toProblem(situation: Situation): Problem {
   const firing = members.filter(({ alert }) => alert.status === 'firing')
   const urgentAlerts = members.filter((member) => isCurrentlyUrgent(member, cause, nowMs)).map(({ alert }) => alert)
   const status = getStatus(situation)
-  const { action, advice } = advise(situation)
+  const action = advise(situation)
   const planned = cause.planned && urgentAlerts.length === 0 && status !== 'needs-you'
   const lateTitle = cause.kind === 'power' ? cause.lateTitle : undefined
   const title = (cause.planned && !planned ? (urgentAlerts.at(-1)?.summary ?? lateTitle) : undefined) ?? cause.title
@@ -67,18 +69,15 @@ export function toProblem(situation: Situation): Problem {
   // that case, use the description of a firing alert with the role `cause`.
   const isAlertOnly = cause.labels !== undefined && doing === undefined
   const describedAlert = isAlertOnly
-    ? filterAlertsByRole(firing, 'cause').find(({ description }) => description !== title)
+    ? filterAlertsByRole(firing, 'cause').find(({ text }) => formatAlertText(text) !== title)
     : undefined
-  const description = cause.detail ?? (describedAlert?.description || undefined)
-  const detail =
-    description && status === 'handled' && !cause.mayBeIntended
-      ? withoutAdvice(description, cause.labels?.alertname)
-      : description
+  const text = cause.detail ?? (describedAlert && hasText(describedAlert) ? describedAlert.text : undefined)
+  const detail = text && status === 'handled' && !cause.mayBeIntended ? omitAdvice(text) : text
   return {
     kind: toProblemKind(cause),
     ...{ id, severity, planned, title, detail, doing, action, sinceMs, host, cluster, guest, storage },
     // Only the problem of a single host has a button for its advice.
-    advice: cause.kind === 'host' && advice?.order !== undefined ? advice : undefined,
+    advice: cause.kind === 'host' && action !== undefined ? findAdvisedOrder(action) : undefined,
     due: cause.due !== undefined && cause.due.atMs > nowMs ? cause.due : undefined,
     status,
     // A pending alert may still clear by itself.

@@ -61,7 +61,13 @@ test('a dead host does not explain the crash of a guest long after HA has moved 
   const site = siteWith({ guests: [guest(100, 'pve2', { status: 'stopped' })] })
   const labels = { alertname: 'PveGuestDown', cluster: 'home', guest: 'qemu/100' }
   const causeAfter = (minutes: number) => {
-    const alert = { name: labels.alertname, labels, severity: 'critical', startsMs: CAUSE.sinceMs + minutes * MINUTE }
+    const alert = {
+      name: labels.alertname,
+      labels,
+      text: { finding: '' },
+      severity: 'critical',
+      startsMs: CAUSE.sinceMs + minutes * MINUTE,
+    }
     return assignAlertToCause(site, alert as unknown as ProblemAlert, [CAUSE])?.cause.id
   }
   expect([causeAfter(3), causeAfter(25)]).toEqual(['host/pve1', undefined])

@@ -1,4 +1,5 @@
 import type { AlertNames } from '../../alert-catalog/names.ts'
+import { formatAlertText } from '../../alert-catalog/text.ts'
 import { isLeftDown } from '../../checks/guests/losses.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import { formatCount, formatGuestName } from '../../format.ts'
@@ -226,7 +227,9 @@ function describeEnding(
     return { title: formatNamesWithState(thawed, 'no longer frozen'), lines: [], isClean: true, namedGuests }
   }
   const final = findFinalAlert(members)
-  const { title = cause.title, lines } = splitTitle(summarizePowerFailure(site, cause) ?? final?.description ?? '')
+  const { title = cause.title, lines } = splitTitle(
+    summarizePowerFailure(site, cause) ?? formatAlertText(final?.text ?? ''),
+  )
   return {
     title,
     lines: [...describeHeldStages(site, cause), ...lines, ...describeReboots(site, cause, members)],

@@ -1,5 +1,6 @@
 import type { AlertSeverity } from '../../alert-catalog/types.ts'
 import type { ClockStep } from '../../time.ts'
+import type { Words } from '../../words.ts'
 import type { ProblemRecord, RingTopic } from '../grouping/record.ts'
 import type { Situation } from '../grouping/situation.ts'
 import type { TimeFormatter } from '../types.ts'
@@ -15,14 +16,14 @@ export type MessageContext = Situation & {
 /** The text of a message about a problem. */
 export type ProblemText = {
   readonly title: string
-  readonly lines: readonly string[]
+  readonly lines: readonly Words[]
   readonly status: 'firing' | 'resolved' | 'notice'
   /** The severity of what the text says. A rule of `loudness/` replaces it with that of the message. */
   readonly severity: AlertSeverity
   readonly planned: boolean
   readonly isReminder: boolean
   /** The line that calls the owner to act, if there is one. */
-  readonly actionLine?: string
+  readonly actionLine?: Words
   /** The reason for which the owner is needed. It is set only if the closing message would not show it. */
   readonly topic?: RingTopic
   /** The ID of the incident whose restart the message announces. Such a message ignores quiet hours. */

@@ -126,6 +126,8 @@ export type RepairOutlook = {
   readonly reason?: string
   /** Set if the guest would not be ready, so that "Start at boot" is no remedy. */
   readonly isUnready?: true
+  /** Set if `reason` says only that the guest is locked. */
+  readonly isLocked?: true
 }
 
 export type RepairPurpose = 'missed-start' | 'guest-repair' | 'guest-order' | 'late-start' | 'ha-enable'

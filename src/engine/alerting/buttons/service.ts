@@ -5,7 +5,7 @@ import type { Incident } from '../../../core/alert-catalog/types.ts'
 import { isRinging, type ReportContent } from '../../../core/alerts/delivery/compose.ts'
 import { BUTTON_LABELS, isListenedFor, type KeyRecord, type Offer } from '../../../core/buttons/keys.ts'
 import { chooseOffers, type OfferContext } from '../../../core/buttons/offers.ts'
-import { describeCancellation, describeRemedy } from '../../../core/buttons/wording.ts'
+import { describeButtons } from '../../../core/buttons/wording.ts'
 import { isUrgentRole } from '../../../core/problems/grouping/members.ts'
 import { getChannelRecord } from '../../../core/problems/grouping/record.ts'
 import { BUTTON_KEY_BYTES, type PressReader } from '../../../ports/buttons.ts'
@@ -108,7 +108,8 @@ export class ButtonService {
       const key = (earlier && this.#plainKeys.get(earlier.hash)) ?? this.#makeKey(tx, channel, offer)
       return { label: BUTTON_LABELS[offer.order], key }
     })
-    const message = describeRemedy(describeCancellation(outgoing.message, offers), remedy)
+    const hasPage = tx.setup.senderInfo.pageUrl !== undefined
+    const message = describeButtons({ ...outgoing, hasPage }, offers, remedy)
     return { message, ...(buttons.length > 0 && { buttons }) }
   }
 

@@ -1,6 +1,7 @@
 import type { AlertRecord } from '../../../core/alert-catalog/built-in-types.ts'
 import { type AlertNames, isAlert, toRecordKey } from '../../../core/alert-catalog/names.ts'
 import { severityRank } from '../../../core/alert-catalog/severity.ts'
+import { joinAlertText } from '../../../core/alert-catalog/text.ts'
 import type { AlertEvent, Delivery, Incident } from '../../../core/alert-catalog/types.ts'
 import type { ProblemContent } from '../../../core/alerts/delivery/compose.ts'
 import { hasOnlyUpdateEvents, listIncidentIds } from '../../../core/alerts/delivery/events.ts'
@@ -16,6 +17,7 @@ import { findClockStep, measureSinceMs } from '../../../core/queries/clock-step.
 import { getRoundState } from '../../../core/state/initial.ts'
 import { listAlertRecords } from '../../../core/state/rows.ts'
 import { elapsedMs } from '../../../core/time.ts'
+import { formatWords, joinWords, type Words } from '../../../core/words.ts'
 import {
   buildNextProblemMessage,
   findMessageHold,
@@ -31,7 +33,8 @@ import type { AlertTransaction } from '../transaction-runner.ts'
 // them into one account. Whatever still goes on keeps its own message, which can be updated and acknowledged.
 
 /** Something that has ended, and whose message is still queued. */
-type Story = Pick<ProblemContent, 'title' | 'lines' | 'status' | 'severity' | 'planned' | 'startsMs' | 'endsMs'> & {
+type Story = Pick<ProblemContent, 'title' | 'status' | 'severity' | 'planned' | 'startsMs' | 'endsMs'> & {
+  readonly lines: readonly Words[]
   readonly delivery: Delivery
   readonly events: readonly AlertEvent[]
   readonly incident: Incident
@@ -42,7 +45,7 @@ type Story = Pick<ProblemContent, 'title' | 'lines' | 'status' | 'severity' | 'p
 }
 
 /** `lead` is the most important of `stories`, and gives the account its title. */
-export type CatchUp = { readonly lead: Story; readonly lines: readonly string[]; readonly stories: readonly Story[] }
+export type CatchUp = { readonly lead: Story; readonly lines: readonly Words[]; readonly stories: readonly Story[] }
 
 const CONNECTION_ALERTS: AlertNames = [
   'WatchdogSelfIsolated',
@@ -182,7 +185,10 @@ function rank({ status, severity, problem, planned }: Story): number {
 }
 
 function countCharacters(stories: readonly Story[]): number {
-  return stories.reduce((sum, { title, lines }) => sum + [title, ...lines].join('\n').length + CHARACTERS_PER_TIME, 0)
+  return stories.reduce(
+    (sum, { title, lines }) => sum + formatWords(joinWords([title, ...lines])).length + CHARACTERS_PER_TIME,
+    0,
+  )
 }
 
 /** Returns the stories of a delivery, or none if anything in it still goes on. */
@@ -226,11 +232,13 @@ function listAlertStories(tx: AlertTransaction, delivery: Delivery, allEvents: r
 
 /** Words one of the watchdog's own alerts in the style of a problem. */
 export function describeOwnAlert({ setup }: AlertTransaction, incident: Incident) {
-  const { summary, description } = toProblemAlert(incident, setup.site?.())
+  const { summary, text } = toProblemAlert(incident, setup.site?.())
+  const joined = joinAlertText(text)
+  const description = formatWords(joined)
   // The title of an ending says how the alert ended, because its summary is no longer true.
   const ending = incident.status === 'resolved' ? splitTitle(description) : undefined
   const title = ending?.title ?? summary
   const lines =
-    title === summary ? [stripTitlePrefix(description, summary)] : [...(ending?.lines ?? []), `Earlier: ${summary}.`]
+    title === summary ? [stripTitlePrefix(joined, summary)] : [...(ending?.lines ?? []), `Earlier: ${summary}.`]
   return { title, description, lines }
 }

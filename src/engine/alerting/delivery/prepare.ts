@@ -32,8 +32,9 @@ import { holdNetworkRing } from '../../../core/problems/posting/network-ring.ts'
 import { EMPTY_CHANNEL_RECORD, followQuietHours } from '../../../core/problems/posting/notify.ts'
 import { getRingMode, markNewRing } from '../../../core/problems/posting/ring-modes.ts'
 import { isThinnedReminderDue } from '../../../core/problems/posting/thinning.ts'
-import { formatCommands } from '../../../core/problems/wording/commands.ts'
+import { formatMessageLines } from '../../../core/problems/wording/commands.ts'
 import { explainPost } from '../../../core/problems/wording/loudness.ts'
+import type { Words } from '../../../core/words.ts'
 import type { Message } from '../../../ports/notifier.ts'
 import { withCurrentDescriptions } from '../descriptions.ts'
 import { isEdit, reviewNotification } from '../grouping/notifications.ts'
@@ -75,6 +76,8 @@ export type MergedDelivery = { readonly delivery: number; readonly incidents: re
  */
 export type OutgoingMessage = {
   readonly message: Message
+  /** The lines of each alert of a message for a person, with the actions that its buttons will replace. */
+  readonly wording?: readonly (readonly Words[])[]
   readonly incidents: readonly number[]
   readonly merged: readonly MergedDelivery[]
   readonly edit?: string
@@ -160,8 +163,8 @@ export function expediteNextDelivery({ rows, nowMs }: AlertTransaction, channel:
   if (first !== undefined && first.dueMs > nowMs) rows.updateDelivery({ ...first, dueMs: nowMs })
 }
 
-function formatLines({ setup }: AlertTransaction, lines: readonly string[]): string[] {
-  return lines.map((line) => formatCommands(line, setup.senderInfo.pageUrl !== undefined))
+function formatLines({ setup }: AlertTransaction, lines: readonly Words[]): string[] {
+  return formatMessageLines(lines, setup.senderInfo.pageUrl !== undefined)
 }
 
 function findProblemForDelivery(tx: AlertTransaction, { channel, notification }: Delivery): ProblemRecord | undefined {
@@ -225,6 +228,7 @@ function prepareProblemMessage(
   )
   return markSending(tx, delivery, {
     message: markNewRing(tx.setup.policy, message, sendOptions.how === 'post' && text.reason !== 'still-down'),
+    wording: [text.lines],
     incidents: listCoveredIncidents(
       allEvents,
       members,
@@ -285,6 +289,7 @@ function prepareCatchUp(tx: AlertTransaction, delivery: Delivery, { lead, lines,
   const message = composeProblemMessage(delivery, lead.incident, content, tx.setup.senderInfo)
   return markSending(tx, delivery, {
     message: markNewRing(tx.setup.policy, message, lead.incident.source === 'own'),
+    wording: [lines],
     incidents: listIncidentIds(stories.flatMap(({ events }) => events)),
     merged,
     endedProblems: stories.flatMap(({ problem }) => problem ?? []),
@@ -322,14 +327,11 @@ function prepareMessage(
   if (notified.length === 0) return dropDelivery(tx, delivery)
   const thread = buildThreadId(findThreadRootIncident(tx, channel, notified))
   const delayNotice = edit === undefined && !delivery.digest ? describeDeliveryDelay(delivery, tx.nowMs) : undefined
-  const message = composeAlertMessage(
-    delivery,
-    setup.isHumanFacing(channel) ? notified.map((entry) => formatStandaloneAlert(tx, entry)) : notified,
-    { thread, delayNotice },
-    setup.senderInfo,
-  )
+  const worded = setup.isHumanFacing(channel) ? notified.map((entry) => formatStandaloneAlert(tx, entry)) : undefined
+  const message = composeAlertMessage(delivery, worded ?? notified, { thread, delayNotice }, setup.senderInfo)
   return markSending(tx, delivery, {
     ...(setup.isHumanFacing(channel) ? rateLoneAlerts(tx, delivery, message, notified, allEvents) : { message }),
+    wording: worded?.map(({ wording }) => wording),
     incidents: notified.map(({ incident }) => incident.id),
     merged: [
       ...merged.map((other) => ({
@@ -380,14 +382,18 @@ function rateLoneAlerts(
  * Formats a single built-in alert in the style of a problem (a group of alerts with a common cause). Alerts from other
  * sources are returned unchanged.
  */
-function formatStandaloneAlert(tx: AlertTransaction, entry: NotifiedIncident): NotifiedIncident {
+function formatStandaloneAlert(
+  tx: AlertTransaction,
+  entry: NotifiedIncident,
+): NotifiedIncident & { readonly wording: readonly Words[] } {
   const { incident } = entry
-  if (incident.source !== 'own') return entry
+  if (incident.source !== 'own') return { ...entry, wording: [] }
   const { title, description, lines } = describeOwnAlert(tx, incident)
   return {
     ...entry,
     incident: { ...incident, annotations: { ...incident.annotations, summary: title, description } },
     problem: { lines: formatLines(tx, lines), asOfMs: tx.nowMs },
+    wording: lines,
   }
 }
 

@@ -60,7 +60,8 @@ export function loadProblemMembers(
     const isFiringEffect = role === 'effect' && incident.status === 'firing'
     const { overSince, raised } = (isFiringEffect && flapping?.get(incident.fingerprint)) || {}
     const ending =
-      overSince && ({ status: 'resolved', endsMs: overSince.wallMs, description: raised?.sentence ?? '' } as const)
+      overSince &&
+      ({ status: 'resolved', endsMs: overSince.wallMs, text: { finding: raised?.sentence ?? '' } } as const)
     const isLingering = lingering?.has(incident.fingerprint)
     return [
       {

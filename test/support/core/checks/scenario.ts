@@ -1,7 +1,7 @@
 import { createBlindSpotCheck } from '../../../../src/core/checks/frame/blind-spots.ts'
 import type { AnyCheck, CheckContext, OpenAlert } from '../../../../src/core/checks/frame/check.ts'
 import { createBackupServerContext, createClusterContext } from '../../../../src/core/checks/frame/context.ts'
-import { runChecks, toAlertObservations } from '../../../../src/core/checks/frame/evaluate.ts'
+import { runChecks } from '../../../../src/core/checks/frame/evaluate.ts'
 import {
   applyJournalLines,
   type ReadContext,
@@ -20,6 +20,7 @@ import { buildClusterModel } from '../../../../src/core/cluster/model.ts'
 import type { ApiFailure } from '../../../../src/core/cluster/types.ts'
 import { failure } from '../../../../src/core/result.ts'
 import { ago, buildClusterViews, NOW, type TestClusterSpec } from '../cluster/lab.ts'
+import { printObservations } from './observations.ts'
 
 /**
  * A failed request. Use it as a response for `runReadingWithResponses`, or as the value of a reading for
@@ -120,7 +121,7 @@ export function runCheckScenario(checks: readonly AnyCheck[], scenario: CheckSce
  */
 export function evaluateCheck(check: AnyCheck, scenario: CheckScenario = {}) {
   const results = runCheckScenario([check, createBlindSpotCheck(check.source ?? 'cluster', [check])], scenario)
-  const observations = toAlertObservations(results).findings
+  const observations = printObservations(results).findings
   const listAlertKeys = (isActive: boolean) =>
     observations.flatMap((observation) =>
       observation.holds === isActive ? `${observation.name} ${observation.subject}` : [],

@@ -1,17 +1,13 @@
 import { CHECKS } from '../../../../src/core/checks/catalog.ts'
 import type { ClusterFacts, OpenAlert } from '../../../../src/core/checks/frame/check.ts'
 import { createClusterContext } from '../../../../src/core/checks/frame/context.ts'
-import {
-  type AlertObservation,
-  type OccurrenceIds,
-  runChecks,
-  toAlertObservations,
-} from '../../../../src/core/checks/frame/evaluate.ts'
+import { type AlertObservation, type OccurrenceIds, runChecks } from '../../../../src/core/checks/frame/evaluate.ts'
 import { updateBootRecords } from '../../../../src/core/cluster/boots.ts'
 import { updateCleanStopIndicators } from '../../../../src/core/cluster/clean-stops.ts'
 import type { ExternalFacts } from '../../../../src/core/cluster/external-facts.ts'
 import { buildClusterModel } from '../../../../src/core/cluster/model.ts'
 import type { ClusterViews } from '../../../../src/core/cluster/types.ts'
+import { printObservations } from '../checks/observations.ts'
 import { buildClusterViews, NOW, type TestClusterSpec } from './lab.ts'
 
 export function buildClusterFacts(
@@ -34,7 +30,7 @@ export function evaluateClusterRules(
   open: readonly OpenAlert[],
   occurrenceIds: OccurrenceIds = {},
 ) {
-  return toAlertObservations(
+  return printObservations(
     runChecks('cluster', CHECKS.cluster, createClusterContext(facts.model, { ...facts, open })),
     occurrenceIds,
   )

@@ -1,0 +1,73 @@
+import { type Face, formatWords, joinWords, type Words, withoutMarks } from '../words.ts'
+
+/** The description of an alert, in the parts that a message may leave out or reorder. */
+export type AlertText = {
+  /** What was found. */
+  readonly finding: Words
+  /** The finding without what differs between guests, for a message that is about several. */
+  readonly sharedFinding?: Words
+  /** What the watchdog is doing about it, or why it does nothing. */
+  readonly remarks?: Words
+  /** What the owner can do. */
+  readonly advice?: Words
+  /** Set if the advice is given even while the owner is not needed. */
+  readonly keepsAdvice?: boolean
+  /** The technical part of the finding, which a long message leaves out. */
+  readonly details?: Words
+  readonly afterword?: Words
+}
+
+/** A text that has only a finding can stand for itself. */
+export function toAlertText(text: Words | AlertText): AlertText {
+  return typeof text === 'string' || !('finding' in text) ? { finding: text } : text
+}
+
+type Found = {
+  readonly sentence: Words
+  readonly facts?: { readonly firstStep?: Words; readonly details?: Words; readonly whyNoRestart?: Words }
+}
+
+/** Returns the parts of what a check or another component has found. Its own advice is never left out. */
+export function toFindingText({ sentence, facts = {} }: Found): AlertText {
+  const { firstStep, details, whyNoRestart } = facts
+  return {
+    finding: sentence,
+    remarks: whyNoRestart,
+    details,
+    ...(firstStep && { advice: firstStep, keepsAdvice: true }),
+  }
+}
+
+export function joinAlertText(text: Words | AlertText): Words {
+  const { finding, remarks, advice, details, afterword } = toAlertText(text)
+  return withoutMarks(joinWords([finding, remarks, advice, details, afterword]))
+}
+
+export const formatAlertText = (text: Words | AlertText, face?: Face) => formatWords(joinAlertText(text), face)
+
+/** Prints what was found, without any advice. */
+export const formatFinding = (found: Found) => formatAlertText({ ...toFindingText(found), advice: undefined })
+
+export function mapAlertText(text: AlertText, reword: (part: Words) => Words): AlertText {
+  const { finding, sharedFinding, remarks, advice, details, afterword } = text
+  return {
+    ...text,
+    finding: reword(finding),
+    sharedFinding: sharedFinding && reword(sharedFinding),
+    remarks: remarks && reword(remarks),
+    advice: advice && reword(advice),
+    details: details && reword(details),
+    afterword: afterword && reword(afterword),
+  }
+}
+
+/** Returns the text for a problem in which the owner need not act. */
+export function omitAdvice(text: Words | AlertText): AlertText {
+  const parts = toAlertText(text)
+  return parts.keepsAdvice ? parts : { ...parts, advice: undefined }
+}
+
+export const addAfterword = (text: AlertText, sentence: string): AlertText => ({
+  ...text,
+  afterword: joinWords([text.afterword, sentence]),
+})
