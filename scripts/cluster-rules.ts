@@ -47,7 +47,7 @@ function buildSummaryTemplate(alert: DeclaredAlert): string {
   const separator =
     names.length === 0 ? '' : `{{ if or ${names.map(labelReference).join(' ')} }} ${preposition} {{ end }}`
   const labels = Object.fromEntries([source, ...names].map((name) => [name, `{{ ${labelReference(name)} }}`]))
-  return alert.summary(`${parts.join('')}${separator}${sourceKind} ${labels[source]}`, labels)
+  return alert.summary(`${parts.join('')}${separator}${sourceKind} ${labels[source]}`, labels, {})
 }
 
 function buildAlertRule([name, alert]: readonly [string, DeclaredAlert]) {

@@ -227,7 +227,7 @@ groups:
           severity: warning
         annotations:
           summary: The root disk of {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is nearly full
-          description: A node's root file system usage has been above `thresholds.rootDiskFull` for 15 minutes. Find the cause with du -xh / on the node. Common causes are backups, ISO images, logs and old kernels.
+          description: A node's root file system usage has been above `thresholds.rootDiskFull` for 15 minutes. Find the cause with `du -xh /` on the node. Common causes are backups, ISO images, logs and old kernels.
           runbook_url: docs/runbook.md#pvenoderootdiskfull
       - alert: PveNodeRootDiskOutOfSpace
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeRootDiskOutOfSpace"})
@@ -236,7 +236,7 @@ groups:
           severity: critical
         annotations:
           summary: The root disk of {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is full
-          description: A node's root file system has been at least 99.5 % full, with less than 500 MiB available, for five minutes. Find the cause with du -xh / on the node. Common causes are backups, ISO images, logs and old kernels.
+          description: A node's root file system has been at least 99.5 % full, with less than 500 MiB available, for five minutes. Find the cause with `du -xh /` on the node. Common causes are backups, ISO images, logs and old kernels.
           runbook_url: docs/runbook.md#pvenoderootdiskoutofspace
       - alert: PveServiceDown
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveServiceDown"})

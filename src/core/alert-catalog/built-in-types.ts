@@ -141,10 +141,16 @@ export type AlertRecord = {
  */
 export type Extent = number | readonly string[]
 
-/** The fields of an alert that other code reads. Unlike labels, facts are not sent and do not identify the alert. */
-export type AlertFacts = {
+/** The facts that go into the title of an alert. */
+export type Naming = {
   /** The display name of the alert's guest, such as `web1 (100)`. */
   readonly guestTitle?: string
+  /** Set if a disk that was reported as nearly full has no space left now. */
+  readonly isFull?: boolean
+}
+
+/** The fields of an alert that other code reads. Unlike labels, facts are not sent and do not identify the alert. */
+export type AlertFacts = Naming & {
   /** The hosts that an alert about several hosts covers. */
   readonly hosts?: readonly string[]
   /** Replaces the `forMs` of the alert, for a finding that is certain sooner or later than usual. */

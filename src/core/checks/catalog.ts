@@ -1,3 +1,4 @@
+import type { Naming } from '../alert-catalog/built-in-types.ts'
 import type { CheckAlertName } from '../alert-catalog/names.ts'
 import type { Labels } from '../alert-catalog/types.ts'
 import * as declared from './all.ts'
@@ -47,7 +48,7 @@ export function checkAlertLabels(name: string, subject: string): Labels {
   return alert === undefined ? {} : subjectLabels(alert.subjectKind, subject, alert.source)
 }
 
-export function checkAlertSummary(name: string, subject: string, guestTitle?: string): string {
+export function checkAlertSummary(name: string, subject: string, naming: Naming = {}): string {
   const alert = CHECK_ALERTS.get(name)
-  return alert === undefined ? name : formatCheckAlertSummary(alert, alert.source, subject, guestTitle)
+  return alert === undefined ? name : formatCheckAlertSummary(alert, alert.source, subject, naming)
 }

@@ -45,7 +45,7 @@ const ALERT_FACTS = {
   ...keys('hosts'),
   ...text('guestTitle'),
   sharedSentence: WORDS,
-  ...keep('forMs', 'orderFailedMs'),
+  ...keep('forMs', 'orderFailedMs', 'isFull'),
   firstStep: WORDS,
   details: WORDS,
   whyNoRestart: WORDS,

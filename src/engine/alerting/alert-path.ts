@@ -28,7 +28,7 @@ import { DirectDelivery } from './delivery/direct.ts'
 import { Relay } from './delivery/relay.ts'
 import { ChannelWorkerPool } from './delivery/worker-pool.ts'
 import { type AlertingSetup, type AlertPathDeps, buildAlertingSetup, type ReloadableAlertDeps } from './deps.ts'
-import { withCurrentDescriptions } from './descriptions.ts'
+import { withCurrentTexts } from './descriptions.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { MutingSweep } from './intake/incidents.ts'
 import { MuteTracker } from './intake/muting.ts'
@@ -315,7 +315,7 @@ export class AlertPath implements Alerting {
   }
 
   list(query: IncidentQuery): readonly Incident[] {
-    return withCurrentDescriptions(this.#setup, this.#deps.store.listIncidents(query))
+    return withCurrentTexts(this.#setup, this.#deps.store.listIncidents(query))
   }
 
   recallProblems(): ProblemMemory {
@@ -339,7 +339,7 @@ export class AlertPath implements Alerting {
   getIncident(id: number): IncidentDetail | undefined {
     const { store } = this.#deps
     const result = this.#transactions.run(({ rows }) => {
-      const [incident] = withCurrentDescriptions(this.#setup, rows.incidents([id]))
+      const [incident] = withCurrentTexts(this.#setup, rows.incidents([id]))
       return (
         incident && {
           incident,

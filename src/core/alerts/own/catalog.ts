@@ -101,7 +101,7 @@ for (const [name, alert] of DECLARATIONS) {
 for (const [name, alert] of CHECK_ALERTS) {
   register(name, {
     ...createExplicitCondition(
-      (subject, { guestTitle }) => checkAlertSummary(name, subject, guestTitle),
+      (subject, naming) => checkAlertSummary(name, subject, naming),
       'The problem is resolved.',
     ),
     describe: ({ state }, _subject, record) => describeCheckAlert(alert, record, state),

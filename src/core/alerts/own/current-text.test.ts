@@ -3,7 +3,7 @@ import { NOON } from '../../../../test/faces/clock.ts'
 import { healthySiteState, hostNow } from '../../../../test/faces/situation.ts'
 import { Draft } from '../../state/draft.ts'
 import { AlertContext } from './condition.ts'
-import { withCurrentDescription } from './current-text.ts'
+import { withCurrentText } from './current-text.ts'
 import { raiseAlert } from './lifecycle.ts'
 
 const INCIDENT = { status: 'firing', fingerprint: 'a', annotations: { description: 'First.' } }
@@ -13,7 +13,7 @@ function withAlert(name, subject, fields = {}) {
   return healthySiteState({ alerts: { [`${name}/${subject}`]: record } })
 }
 
-const read = (state) => withCurrentDescription(INCIDENT, { state, now: NOON }).annotations.description
+const read = (state) => withCurrentText(INCIDENT, { state, now: NOON }).annotations.description
 
 test('the description of a dead host follows its state, unless that is unknown', () => {
   const state = withAlert('ProxmoxHostDown', 'pve2')

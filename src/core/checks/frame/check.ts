@@ -1,4 +1,10 @@
-import type { AlertFacts, ClusterSubjectKind, FlapDamping, Gravity } from '../../alert-catalog/built-in-types.ts'
+import type {
+  AlertFacts,
+  ClusterSubjectKind,
+  FlapDamping,
+  Gravity,
+  Naming,
+} from '../../alert-catalog/built-in-types.ts'
 import type { CheckAlertName } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import type { BootsByNode } from '../../cluster/boots.ts'
@@ -129,7 +135,7 @@ export type CheckAlert<Context = ClusterContext> = Gravity & {
    * Returns the alert's title. `subjectName` is a phrase such as `pve1/tank in cluster home`, and `labels` are derived
    * from the subject.
    */
-  summary(subjectName: string, labels: Labels): string
+  summary(subjectName: string, labels: Labels, naming: Naming): string
   /** Returns all current problems. It is called every few seconds. */
   findProblems(context: Context): readonly Finding[]
   /**

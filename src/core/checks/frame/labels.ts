@@ -1,3 +1,4 @@
+import type { Naming } from '../../alert-catalog/built-in-types.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import { capitalize } from '../../format.ts'
 import type { CheckAlert, CheckContext, SourceKind } from './check.ts'
@@ -33,14 +34,15 @@ export function formatCheckAlertSummary(
   alert: CheckAlert<CheckContext>,
   kind: SourceKind,
   subject: string,
-  guestTitle: string | undefined,
+  naming: Naming,
 ): string {
   const [source = '', ...rest] = subject.split('/')
-  const name = guestTitle ?? rest.join('/')
+  const name = naming.guestTitle ?? rest.join('/')
   const [sourceName, preposition] = kind === 'cluster' ? [`cluster ${source}`, 'in'] : [`Backup Server ${source}`, 'on']
   const summary = alert.summary(
     name === '' ? sourceName : `${name} ${preposition} ${sourceName}`,
     subjectLabels(alert.subjectKind, subject, kind),
+    naming,
   )
   return name === '' ? capitalize(summary) : summary
 }

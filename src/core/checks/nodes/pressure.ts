@@ -91,10 +91,10 @@ const rootDiskFull: CheckAlert = {
   severity: 'warning',
   subjectKind: 'node',
   description: "A node's root file system usage has been above `thresholds.rootDiskFull` for 15 minutes.",
-  firstStep: 'Find the cause with du -xh / on the node. Common causes are backups, ISO images, logs and old kernels.',
+  firstStep: 'Find the cause with `du -xh /` on the node. Common causes are backups, ISO images, logs and old kernels.',
   forMs: 15 * MINUTE,
   keepFiringMs: 5 * MINUTE,
-  summary: (subjectName) => `The root disk of ${subjectName} is nearly full`,
+  summary: (subjectName, _labels, { isFull }) => `The root disk of ${subjectName} is ${isFull ? '' : 'nearly '}full`,
   findProblems: (context) =>
     context.model.nodes.flatMap((node) => {
       const ratio = rootDiskUsageRatio(node) ?? 0

@@ -56,7 +56,7 @@ const storageFull: CheckAlert = {
   firstStep: 'Delete data that you no longer need, such as old snapshots and backups, or enlarge the storage.',
   forMs: 5 * MINUTE,
   keepFiringMs: 5 * MINUTE,
-  summary: (subjectName) => `Storage ${subjectName} is nearly full`,
+  summary: (subjectName, _labels, { isFull }) => `Storage ${subjectName} is ${isFull ? '' : 'nearly '}full`,
   findProblems: (context) =>
     distinctStorages(context).flatMap((entry) => {
       const ratio = computeUsedRatio(entry, context) ?? 0

@@ -1,5 +1,5 @@
 import type { AlertRecord, Stake } from '../../alert-catalog/built-in-types.ts'
-import { type BuiltInAlertName, isAlert, toRecordKey } from '../../alert-catalog/names.ts'
+import { type BuiltInAlertName, isAlert } from '../../alert-catalog/names.ts'
 import { type AlertText, addAfterword, mapAlertText, omitAdvice, toAlertText } from '../../alert-catalog/text.ts'
 import type { AlertSeverity, Incident, Labels } from '../../alert-catalog/types.ts'
 import { computeFingerprint } from '../../alerts/fingerprint.ts'
@@ -7,7 +7,8 @@ import { getAlertSummary, getAlertText } from '../../alerts/incidents/incident.t
 import { buildAlertLabels } from '../../alerts/own/build-update.ts'
 import { ensureFullStop, findAlertCondition, findAlertDefinition } from '../../alerts/own/catalog.ts'
 import { AlertContext } from '../../alerts/own/condition.ts'
-import { findFiringRecord, withCurrentDescription } from '../../alerts/own/current-text.ts'
+import { findFiringRecord, withCurrentText, withPresentFacts } from '../../alerts/own/current-text.ts'
+import { summarizeNow } from '../../alerts/own/present.ts'
 import { describeStoppedGuest } from '../../checks/guests/guest-down.ts'
 import { adviseOnFailedStart } from '../../checks/guests/losses.ts'
 import { classifyAbsence, isOnServer } from '../../cluster/storage-absences.ts'
@@ -82,11 +83,12 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
   const hold = adviseOnCurrentHold(incident, site) ?? adviseOnCurrentLockout(incident, site)
   const record = source === 'own' && site !== undefined ? findFiringRecord(site.state, incident) : undefined
   const { facts = {} } = record?.raised ?? {}
+  const current = site === undefined || record === undefined ? incident : followRecord(incident, record, site)
   const alert = rewordGuestAlert(site, {
     ...{ id, fingerprint, labels, severity, status, startsMs, endsMs, muted },
     name: source === 'own' ? (labels.alertname as BuiltInAlertName) : undefined,
-    summary: summarizeUnreachableHost(site, labels, status) ?? reword(getAlertSummary(incident)),
-    text: hold === undefined ? describeFinding(incident, site, facts.sharedSentence) : { finding: hold },
+    summary: summarizeUnreachableHost(site, labels, status) ?? reword(getAlertSummary(current)),
+    text: hold === undefined ? describeFinding(current, site, facts.sharedSentence) : { finding: hold },
     acknowledgedBy: incident.acknowledged?.by,
     stake: source === 'own' ? findStake(labels, site, record) : undefined,
     applicationNames: facts.applicationNames,
@@ -96,7 +98,7 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
     ...(source === 'own' && site !== undefined && describeAlertGuest(site, labels)),
     ...(source === 'own' && site !== undefined && status === 'firing' && findAlertStanding(site, labels, startsMs)),
   })
-  return rewordRestart(adviseSurvivor(rewordFullDisk(alert, site), site), site)
+  return rewordRestart(adviseSurvivor(alert, site), site)
 }
 
 /** The alert about a shared storage names no node if the storage is away on all of them. */
@@ -109,14 +111,6 @@ function describeServerAbsence(site: ProblemContext, labels: Labels): Pick<Probl
   // A restart must not cause a post before the storages have been read and their absences recorded.
   const entries = context?.model.storages.filter((entry) => entry.storage === storage) ?? []
   return entries.every(isOnServer) ? { serverAbsence: 'usual' } : {}
-}
-
-/** The warnings about a root disk and its storage `local` have fired before the disk was full, and keep their summaries. */
-function rewordFullDisk(alert: ProblemAlert, site: ProblemContext | undefined): ProblemAlert {
-  const { name, labels, summary } = alert
-  if (name !== 'PveNodeRootDiskFull' && !(name === 'PveStorageFull' && labels.storage === 'local')) return alert
-  const full = site?.state.alerts[toRecordKey('PveNodeRootDiskOutOfSpace', `${labels.cluster}/${labels.node}`)]
-  return full?.raised?.holds ? { ...alert, summary: summary.replace('nearly full', 'full') } : alert
 }
 
 /** Returns the stake that an alert declares, unless this occurrence of it is disruptive, intended or a precaution. */
@@ -201,10 +195,13 @@ function describeLatestStop(alert: ProblemAlert, site: ProblemContext | undefine
 }
 
 /** A problem words the state of its hosts and UPSes itself, so only the text of a reported finding is followed. */
+function followRecord(incident: Incident, record: AlertRecord, site: ProblemContext): Incident {
+  return record.raised?.holds ? withCurrentText(incident, site) : withPresentFacts(incident, record, site)
+}
+
 function describeFinding(incident: Incident, site: ProblemContext | undefined, shared: Words | undefined): AlertText {
-  if (incident.source !== 'own') return getAlertText(incident)
-  const isFinding = site !== undefined && findFiringRecord(site.state, incident)?.raised?.holds
-  const text = getAlertText(isFinding ? withCurrentDescription(incident, site) : incident)
+  const text = getAlertText(incident)
+  if (incident.source !== 'own') return text
   return shortenAlertText({ ...text, sharedFinding: shared && ensureFullStop(shared) }, site)
 }
 
@@ -228,7 +225,7 @@ export function listCurrentAlerts(site: ProblemContext, firing: readonly Inciden
   for (const record of listAlertRecords(site.state.alerts)) {
     const alert = recordToProblemAlert(site, context, record)
     if (alert !== undefined && !isTransientAfterRecovery(site, alert))
-      alerts.set(alert.fingerprint, adviseSurvivor(rewordFullDisk(alert, site), site))
+      alerts.set(alert.fingerprint, adviseSurvivor(alert, site))
   }
   for (const incident of firing) {
     const startsMs = alerts.get(incident.fingerprint)?.startsMs ?? incident.startsMs
@@ -294,8 +291,7 @@ function recordToProblemAlert(
     isPending: state === 'pending',
     stake: findStake(labels, site, record),
     summary:
-      summarizeUnreachableHost(site, labels, 'firing') ??
-      shortenSentence(firedAlert?.summary ?? condition.summary(context, subject, record), site),
+      summarizeUnreachableHost(site, labels, 'firing') ?? shortenSentence(summarizeNow(site, record, labels), site),
     text: shortenAlertText(raised === undefined ? '' : condition.describe(context, subject, record), site),
     startsMs: Math.round(since.wallMs),
     ...findAlertStanding(site, labels, since.wallMs),

@@ -36,7 +36,7 @@ import { formatMessageLines } from '../../../core/problems/wording/commands.ts'
 import { explainPost } from '../../../core/problems/wording/loudness.ts'
 import type { Words } from '../../../core/words.ts'
 import type { Message } from '../../../ports/notifier.ts'
-import { withCurrentDescriptions } from '../descriptions.ts'
+import { withCurrentTexts } from '../descriptions.ts'
 import { isEdit, reviewNotification } from '../grouping/notifications.ts'
 import {
   buildNextProblemMessage,
@@ -430,7 +430,7 @@ function loadNotifiedIncidents(
   isStatefulChannel: boolean,
 ): readonly NotifiedIncident[] {
   const mainEvents = mostImportantEvents(events)
-  const current = withCurrentDescriptions(setup, rows.incidents(listIncidentIds(mainEvents)))
+  const current = withCurrentTexts(setup, rows.incidents(listIncidentIds(mainEvents)))
   const incidents = new Map(current.map((incident) => [incident.id, incident]))
   return mainEvents.flatMap(({ incident: id, kind }): NotifiedIncident[] => {
     const incident = incidents.get(id)

@@ -16,7 +16,7 @@ import type { ServerStatus } from '../../../ports/alerting.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Notifier, StatefulAlertServer } from '../../../ports/notifier.ts'
 import type { AlertingSetup, LogLevel } from '../deps.ts'
-import { withCurrentDescriptions } from '../descriptions.ts'
+import { withCurrentTexts } from '../descriptions.ts'
 import { Sleeper } from '../sleeper.ts'
 import type { TransactionRunner } from '../transaction-runner.ts'
 
@@ -382,7 +382,7 @@ class TrackedAlerts {
     const tracked = this.#alerts.get(key)
     if (tracked === undefined) return []
     const stored = this.#deps.store.listIncidents({ limit: 1, beforeId: tracked.incident + 1 })
-    const [incident] = withCurrentDescriptions(this.#deps.setup(), stored)
+    const [incident] = withCurrentTexts(this.#deps.setup(), stored)
     // If the incident could not be read, skip the alert but keep tracking it, because it may still be firing.
     if (incident?.id !== tracked.incident) return []
     const nowMs = this.#nowMs()

@@ -129,7 +129,7 @@ test('a root disk without space rings once, in the problem of its storage, and i
   let usedRatio = 0.94
   const fill = (row) =>
     row.storage === 'local' ? { ...row, disk: row.maxdisk * usedRatio, used: row.total * usedRatio } : row
-  const { wait, texts, levels } = await open((path, data) => {
+  const { site, wait, texts, levels } = await open((path, data) => {
     if (path === '/cluster/resources' || path === '/nodes/pve1/storage') return data.map(fill)
     if (path !== '/nodes/pve1/status') return data
     const { total } = data.rootfs
@@ -141,4 +141,7 @@ test('a root disk without space rings once, in the problem of its storage, and i
   expect(levels()).toEqual(['WARNING', 'WARNING', 'CRITICAL'])
   expect(texts().at(-1)).toMatch(/^\S+ CRITICAL The root disk of pve1 is full/)
   expect(texts().at(-1)).not.toContain('nearly full')
+  const titles = site.watchdog.daemon.alerting.list({ status: 'firing', limit: 99 }).map((a) => a.annotations.summary)
+  expect(titles).toContainEqual(expect.stringMatching(/^Storage .*local.* is full$/))
+  expect(titles.join()).not.toContain('nearly full')
 })
