@@ -120,6 +120,8 @@ export type AlertRecord = {
     readonly labels: Labels
     readonly fingerprint: string
     readonly summary: string
+    /** The names in `summary`, if it has that of a guest. */
+    readonly naming?: Naming
     readonly startsMs: number
   }
   /** True if the alert fired and resolved too often. It then keeps firing until it has been stable for a while. */
@@ -145,6 +147,8 @@ export type Extent = number | readonly string[]
 export type Naming = {
   /** The display name of the alert's guest, such as `web1 (100)`. */
   readonly guestTitle?: string
+  /** What the alert is about, such as an application, if that is not a whole guest. */
+  readonly partTitle?: string
   /** Set if a disk that was reported as nearly full has no space left now. */
   readonly isFull?: boolean
 }

@@ -38,3 +38,18 @@ test('ignore rules and accepted risks get fields of their own, and a silence sta
     { matchers: [], isIgnoreRule: true, risk },
   ])
 })
+
+test('the sentence of an old alert about an application is taken apart, and its title keeps the application', () => {
+  const [whyNoRestart, details] = [' The guest is not being restarted.', 'The probes fail for port 80: refused.']
+  const sentence = `Log in (port 80) in media (107) is down.${whyNoRestart} ${details}`
+  const facts = { guestTitle: 'Log in (port 80) in media (107)', whyNoRestart, details, outageMs: 5 }
+  const row = { name: 'PveApplicationDown', subject: 'home/107/tcp:80', fired: { summary: 'Down' } }
+  const naming = { partTitle: 'Log in (port 80)', guestTitle: 'media (107)' }
+  expect(convertRow('alerts', { ...row, raised: { holds: true, sentence, facts } }).value).toMatchObject({
+    fired: { summary: 'Down', naming },
+    raised: {
+      sentence: ['Log in (port 80) in ', { guestTitle: 'media (107)' }, ' is down.'],
+      facts: { ...naming, details, outageMs: 5 },
+    },
+  })
+})

@@ -5,6 +5,7 @@ type OldFinding = {
   readonly sentence: string
   readonly facts?: { readonly guestTitle?: string; readonly details?: string; readonly whyNoRestart?: string }
 }
+type SplitFinding = { readonly sentence: unknown; readonly facts?: { guestTitle?: string; partTitle?: string } }
 type OldAlertRow = {
   readonly name: string
   readonly subject: string
@@ -14,20 +15,39 @@ type OldAlertRow = {
 
 export function upgradeAlertRow(old: OldAlertRow): object {
   const row = addFacts(old)
-  return row.raised === undefined ? row : { ...row, raised: splitFinding(row.raised) }
+  if (row.raised === undefined) return row
+  const raised = splitFinding(row.name, row.raised)
+  const { guestTitle, partTitle } = raised.facts ?? {}
+  const fired = row.fired && guestTitle !== undefined && { fired: { ...row.fired, naming: { guestTitle, partTitle } } }
+  return { ...row, ...fired, raised }
 }
 
-/** Up to 0.10.0, the sentence of a finding included the facts that repeat parts of it. */
-export function splitFinding(finding: OldFinding): object {
-  const { sentence, facts } = finding
-  if (facts === undefined) return finding
-  const { details, whyNoRestart } = facts
-  const found = sentence.replace(` ${details}`, '').replace(whyNoRestart ?? '', '')
+/** Up to 0.10.0, the sentence of a finding included the facts that repeat parts of it, and did not mark its guest. */
+export function splitFinding(name: string, finding: OldFinding): SplitFinding {
+  if (finding.facts === undefined) return finding
+  const { guestTitle: title, whyNoRestart, ...facts } = finding.facts
+  const naming = splitTitle(name, title)
+  const found = finding.sentence.replace(` ${facts.details}`, '').replace(whyNoRestart ?? '', '')
+  const sentence = markGuest(found, naming.guestTitle)
   return {
     ...finding,
-    sentence: found,
-    facts: { ...facts, ...(whyNoRestart && { whyNoRestart: whyNoRestart.trim() }) },
+    sentence,
+    facts: { ...facts, ...naming, ...(whyNoRestart && { whyNoRestart: whyNoRestart.trim() }) },
   }
+}
+
+/** The title of a guest included its application, or stood for the hosts of a certificate. */
+function splitTitle(name: string, title: string | undefined): { guestTitle?: string; partTitle?: string } {
+  if (title === undefined) return {}
+  if (name === 'PveApplicationCertificateExpiring') return { partTitle: title }
+  const [, partTitle, guestTitle] = /^(.+) in (\S+ \(\d+\))$/s.exec(title) ?? []
+  return guestTitle === undefined ? { guestTitle: title } : { partTitle, guestTitle }
+}
+
+function markGuest(sentence: string, guestTitle: string | undefined) {
+  if (guestTitle === undefined || !sentence.includes(guestTitle)) return sentence
+  const phrases = sentence.split(guestTitle).flatMap((part, index) => (index === 0 ? [part] : [{ guestTitle }, part]))
+  return phrases.filter((phrase) => phrase !== '')
 }
 
 /** Up to 0.2.0, the facts of an alert were only in its sentence. */

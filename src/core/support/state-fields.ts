@@ -41,11 +41,12 @@ const HOST_STOP = { ...CLEAN_STOP, ...keep('by', 'isReported', 'releasedAt', 're
 const RECOVERY_TIMES = keep('noticeMs', 'bootMs', 'readyMs', 'downMs', 'drainMs', 'returnMs')
 const PHRASE = { ...codes('order'), ...keys('target'), ...text('text', 'lead', 'onPage', 'guestTitle') }
 const WORDS = (phrase: unknown) => (typeof phrase === 'string' ? 'text' : PHRASE)
+const NAMING = { ...text('guestTitle', 'partTitle'), ...keep('isFull') }
 const ALERT_FACTS = {
+  ...NAMING,
   ...keys('hosts'),
-  ...text('guestTitle'),
   sharedSentence: WORDS,
-  ...keep('forMs', 'orderFailedMs', 'isFull'),
+  ...keep('forMs', 'orderFailedMs'),
   firstStep: WORDS,
   details: WORDS,
   whyNoRestart: WORDS,
@@ -348,7 +349,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     key: 'alert',
     name: 'alert',
     subject: 'key',
-    fired: { ...keep('startsMs'), ...text('summary'), fingerprint: 'id', labels: () => ALERT_LABELS },
+    fired: { naming: NAMING, ...keep('startsMs'), ...text('summary'), fingerprint: 'id', labels: () => ALERT_LABELS },
     raised: { ...keep('holds'), sentence: WORDS, labels: () => ALERT_LABELS, facts: ALERT_FACTS },
   },
   upsUnits: {

@@ -56,9 +56,9 @@ export class AlertConditionReporter {
   listCoolingDown(): readonly CoolingAlert[] {
     // A new process would renew them all, only because it has not read anything yet.
     if (elapsedMs(this.#startedAt, this.#deps.clock.now()) < FIRST_READINGS_MS) return []
-    return Object.values(this.#deps.alerts()).flatMap(({ name, subject, flapping, raised, fired, overSince }) =>
+    return Object.values(this.#deps.alerts()).flatMap(({ name, subject, flapping, raised, overSince }) =>
       flapping === true && raised?.holds === false && isCheckAlert(name)
-        ? [{ name, subject, holds: true, sentence: `${fired?.summary}.`, overSince }]
+        ? [{ name, subject, holds: true, sentence: '', overSince }]
         : [],
     )
   }

@@ -130,7 +130,7 @@ export class WatchedCluster {
 
   /** The inputs of the most recent evaluation, excluding the model. */
   get inputs(): ClusterInputs {
-    return this.#inputs
+    return { ...this.#inputs, identities: this.#identities }
   }
 
   processJournalLines(node: string, lines: readonly string[], isBacklog: boolean): void {

@@ -64,8 +64,9 @@ function getCachedModel(watch: ClusterWatch, now: Instant, daemon: Daemon): Clus
     const ageMs = elapsedMs(cachedModel.at, now)
     if (ageMs >= 0 && ageMs <= CACHE_TTL_MS) return cachedModel
   }
-  const model = buildClusterModel(views, now, watch.pollMs)
+  const inputs = daemon.checkDataProvider?.()?.getCheckInputs(watch.cluster)
+  const model = buildClusterModel(views, now, watch.pollMs, inputs?.identities)
   modelCache.set(views, model)
-  checkInputsByModel.set(model, daemon.checkDataProvider?.()?.getCheckInputs(watch.cluster))
+  checkInputsByModel.set(model, inputs)
   return model
 }

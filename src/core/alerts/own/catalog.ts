@@ -120,9 +120,9 @@ function isHoldOutdated({ since, fired }: AlertRecord, state: State): boolean {
   return restart !== undefined && restart.announcedMs >= since.wallMs
 }
 
-/** Appends a period unless the text already ends with `.`, `!` or `?`. Error messages from Proxmox may lack one. */
+/** Appends a period unless the text is empty or ends with `.`, `!` or `?`. Error messages from Proxmox may lack one. */
 export function ensureFullStop(text: Words): Words {
-  return /[.!?]$/.test(formatWords(text)) ? text : words`${text}.`
+  return /(?:^|[.!?])$/.test(formatWords(text)) ? text : words`${text}.`
 }
 
 /** Looks up an alert condition by name. Returns undefined for unknown names, which another version may have stored. */

@@ -9,7 +9,7 @@ import { getAlertText } from '../incidents/incident.ts'
 import { findAlertCondition } from './catalog.ts'
 import { AlertContext } from './condition.ts'
 import { withFlappingNote } from './lifecycle.ts'
-import { type Moment, summarizeNow } from './present.ts'
+import { type Moment, summarizeNow, wordNow } from './present.ts'
 
 // A stored incident has the text with which it began. The current one is derived from the state whenever the
 // incident is read, so that it causes no notification.
@@ -29,13 +29,14 @@ export function withCurrentText(incident: Incident, moment: Moment): Incident {
   return record === undefined ? incident : withPresentFacts(incident, record, moment, describeAgain(record, moment))
 }
 
-/** Words `text`, or else what the incident has stored, with the facts that are true now. */
+/** Words `found`, or else what the incident has stored, with the facts that are true now. */
 export function withPresentFacts(
   incident: Incident,
   record: AlertRecord,
   moment: Moment,
-  text = getAlertText(incident),
+  found = getAlertText(incident),
 ): Incident {
+  const text = wordNow(moment, record, incident.labels, found)
   const summary = summarizeNow(moment, record, incident.labels)
   return { ...incident, text, annotations: { ...incident.annotations, summary, description: formatAlertText(text) } }
 }

@@ -83,6 +83,7 @@ export function raiseAlert(
     const kept = known && {
       ...known,
       ...change,
+      guestTitle: facts?.guestTitle ?? known.guestTitle,
       firstStep: facts?.firstStep,
       details: facts?.details,
       whyNoRestart: facts?.whyNoRestart,
@@ -235,10 +236,12 @@ function fireAlertWhenDue(
   const { name, condition } = registered
   const labels = { ...buildAlertLabels(context, name, record.subject), ...record.raised?.labels }
   const flapping = registered.alert.everyTime !== true && isAlertFlapping(context, registered.alert, record)
+  const { guestTitle, partTitle } = record.raised?.facts ?? {}
   const fired = {
     labels,
     fingerprint: computeFingerprint(labels),
     summary: condition.summary(context, record.subject, record),
+    ...(guestTitle !== undefined && { naming: { guestTitle, partTitle } }),
     startsMs: computeStartTimeMs(context, record),
   }
   saveAlertRecord(context, { ...record, state: 'firing', fired, ...(flapping ? { flapping } : {}) })

@@ -1,25 +1,61 @@
 import type { AlertRecord } from '../../alert-catalog/built-in-types.ts'
 import { isAlert, toRecordKey } from '../../alert-catalog/names.ts'
+import { type AlertText, mapAlertText } from '../../alert-catalog/text.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
+import { isCheckAlert } from '../../checks/catalog.ts'
+import { indexGuestsById } from '../../cluster/guest-state.ts'
+import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
+import { formatGuestName } from '../../format.ts'
 import { Draft } from '../../state/draft.ts'
 import type { State } from '../../state/types.ts'
 import type { Instant } from '../../time.ts'
+import { renameGuest } from '../../words.ts'
 import { findAlertCondition } from './catalog.ts'
 import { AlertContext } from './condition.ts'
 
 // An alert stores what was found. This file looks up what is true now, whenever the alert is read.
 
-export type Moment = { readonly state: State; readonly now: Instant }
+export type Moment = { readonly state: State; readonly now: Instant; readonly clusters: readonly ClusterModel[] }
+
+/** Returns the guest that has the alert's ID now. An alert about a backup or an application may have only its number. */
+export function findLabelledGuest({ clusters }: Moment, { cluster, guest = '', vmid }: Labels): GuestModel | undefined {
+  const model = clusters.find((each) => each.cluster === cluster)
+  const guests = model && indexGuestsById(model.guests)
+  return vmid === undefined ? guests?.get(guest) : (guests?.get(`qemu/${vmid}`) ?? guests?.get(`lxc/${vmid}`))
+}
+
+const getFiredNaming = ({ state, fired }: AlertRecord) => (state === 'firing' ? fired?.naming : undefined)
+
+/** Returns the present name of an alert's guest. If that is unknown, or another has taken its ID, the stored one applies. */
+export function nameGuestNow(moment: Moment, labels: Labels, record: AlertRecord | undefined): string | undefined {
+  const guest = findLabelledGuest(moment, labels)
+  const stored = record && (record.raised?.facts?.guestTitle ?? getFiredNaming(record)?.guestTitle)
+  if (guest === undefined) return stored
+  const isReplaced = record !== undefined && (guest.replacedS ?? 0) >= Math.floor(record.since.wallMs / 1000)
+  return (isReplaced ? stored : undefined) ?? formatGuestName(guest)
+}
 
 /** Returns the title of an open alert. It differs from the one with which the alert fired only if its facts do. */
 export function summarizeNow(moment: Moment, record: AlertRecord, labels: Labels): string {
   const { state, now } = moment
   const { fired, raised = { holds: true, sentence: '' } } = record
+  const named = { ...raised.facts, ...getFiredNaming(record) }
+  const guestTitle = named.guestTitle && nameGuestNow(moment, labels, record)
   const isFull = isRootDiskFull(state, labels)
-  if (record.state === 'firing' && fired !== undefined && !isFull) return fired.summary
+  if (record.state === 'firing' && fired !== undefined && guestTitle === named.guestTitle && !isFull)
+    return fired.summary
   const context = new AlertContext(new Draft(state, now), state, false)
-  const present = { ...record, raised: { ...raised, facts: { ...raised.facts, isFull } } }
+  const present = { ...record, raised: { ...raised, facts: { ...named, guestTitle, isFull } } }
   return findAlertCondition(record.name)?.condition.summary(context, record.subject, present) ?? record.name
+}
+
+/** Words the text of an open alert with the facts that are true now. */
+export function wordNow(moment: Moment, record: AlertRecord, labels: Labels, text: AlertText): AlertText {
+  const guestTitle = nameGuestNow(moment, labels, record)
+  // A flapping alert that was renewed for lack of an all-clear has no finding.
+  const finding = text.finding || `${summarizeNow(moment, record, labels)}.`
+  const found = isCheckAlert(record.name) ? { ...text, finding } : text
+  return guestTitle === undefined ? found : mapAlertText(found, (part) => renameGuest(part, guestTitle))
 }
 
 /** The warnings about a root disk and its storage `local` fire before the disk is full. */

@@ -1,3 +1,4 @@
+import type { Identities } from '../../cluster/identities.ts'
 import type { ClusterModel } from '../../cluster/model-types.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
 import type { BackupServerContext, CheckContext, ClusterContext, ClusterFacts, OpenAlert } from './check.ts'
@@ -26,7 +27,11 @@ export type CheckInputs = {
   readonly mayBeOff?: boolean
 }
 
-export type ClusterInputs = CheckInputs & Partial<Omit<ClusterFacts, 'model'>>
+export type ClusterInputs = CheckInputs &
+  Partial<Omit<ClusterFacts, 'model'>> & {
+    /** Lets a model that is built for a reader know which guests have been replaced. */
+    readonly identities?: Identities
+  }
 
 export function createClusterContext(model: ClusterModel, inputs: ClusterInputs = {}): ClusterContext {
   const { boots = {}, cleanStops = {}, evidence = {}, journals } = inputs

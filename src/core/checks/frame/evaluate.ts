@@ -11,6 +11,7 @@ import type { Words } from '../../words.ts'
 import { plannedAbsenceReason } from '../nodes/planned-downtime.ts'
 import type { AnyCheck, CheckAlert, CheckContext, ClusterContext, Finding, OpenAlert, SourceKind } from './check.ts'
 import { asClusterContext, qualifySubject } from './context.ts'
+import { formatCheckAlertSummary } from './labels.ts'
 
 /** An alert with a cooldown of its own must be known to be over for this last part of it. */
 const LAST_PROOF_MS = 2 * MINUTE_MS
@@ -160,15 +161,20 @@ function areSectionsCurrent({ sections = [] }: AnyCheck, { model }: ClusterConte
  * alerts.
  */
 export function listActiveFindings(
-  { name, findings, unconfirmedAlerts }: EvaluatedCheckAlert,
+  { name, alert, check, findings, unconfirmedAlerts }: EvaluatedCheckAlert,
   context: CheckContext,
 ): Finding[] {
   const firing = new Set(context.open(name).flatMap((openAlert) => (openAlert.firing ? [openAlert.subject] : [])))
+  const summarize = (subject: string) => {
+    const guest = indexGuestsById(asClusterContext(context)?.model.guests ?? []).get(subject)
+    const naming = { guestTitle: guest && formatGuestName(guest) }
+    return `${formatCheckAlertSummary(alert, check.source ?? 'cluster', qualifySubject(context.source, subject), naming)}.`
+  }
   return [
     ...findings.filter(({ subject, suppressedBy }) => suppressedBy === undefined || firing.has(subject)),
-    ...unconfirmedAlerts.map(({ subject, sentence = '', labels, facts }) => ({
+    ...unconfirmedAlerts.map(({ subject, sentence, labels, facts }) => ({
       subject,
-      sentence,
+      sentence: sentence || summarize(subject),
       labels,
       facts: { details: facts?.details, whyNoRestart: facts?.whyNoRestart },
     })),

@@ -37,7 +37,7 @@ export function formatCheckAlertSummary(
   naming: Naming,
 ): string {
   const [source = '', ...rest] = subject.split('/')
-  const name = naming.guestTitle ?? rest.join('/')
+  const name = [naming.partTitle, naming.guestTitle].filter(Boolean).join(' in ') || rest.join('/')
   const [sourceName, preposition] = kind === 'cluster' ? [`cluster ${source}`, 'in'] : [`Backup Server ${source}`, 'on']
   const summary = alert.summary(
     name === '' ? sourceName : `${name} ${preposition} ${sourceName}`,

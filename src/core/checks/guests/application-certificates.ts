@@ -49,7 +49,7 @@ const certificateExpiring: CheckAlert = {
       return {
         subject,
         sentence: `The certificate of ${formatHosts(urls)} ${group[0]?.expiry}.`,
-        facts: { guestTitle: formatHosts(urls), applicationIds: urls.map(({ key }) => key).sort() },
+        facts: { partTitle: formatHosts(urls), applicationIds: urls.map(({ key }) => key).sort() },
       }
     })
   },

@@ -144,9 +144,6 @@ function formatPartTitle({ title, name, host }: ApplicationStatus): string {
   return (name ?? host) === undefined ? `The application on ${title}` : title
 }
 
-const formatSubjectTitle = ({ guest }: ReportedGuest, application: ApplicationStatus) =>
-  `${formatPartTitle(application)} in ${formatGuestName(guest)}`
-
 /** Lists the applications that a backup has frozen. They have no outage, so that nothing restarts their guest. */
 function listHungBackupFindings(context: ClusterContext): Finding[] {
   return listReports(context).flatMap((reported) => {
@@ -158,7 +155,8 @@ function listHungBackupFindings(context: ClusterContext): Finding[] {
       sentence: words`During the backup of ${markGuest(guest)}, storage ${application.hungBackup?.storage ?? ''} went away, and ${titles} stopped responding.`,
       labels: { guest: guest.id },
       facts: {
-        guestTitle: formatSubjectTitle(reported, application),
+        guestTitle: formatGuestName(reported.guest),
+        partTitle: formatPartTitle(application),
         outageMs: Math.min(...hung.flatMap(({ hungBackup }) => hungBackup?.sinceMs ?? [])),
         firstStep: 'Bring the storage back, or stop the backup’s task.',
         applicationNames: [nameApplication(application)],
@@ -195,7 +193,8 @@ function listFindings(
         sentence: words`${describeFailures(reported, together, !rings)}${relapse}${describeFullDisk(reported, context)}${mayBeOutdated ? '' : obstacles}`,
         labels: { guest: reported.guest.id },
         facts: {
-          guestTitle: formatSubjectTitle(reported, application),
+          guestTitle: formatGuestName(reported.guest),
+          partTitle: formatPartTitle(application),
           outageMs: down?.outageMs,
           orderFailedMs,
           relapsedMs,

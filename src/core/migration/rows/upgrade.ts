@@ -44,7 +44,7 @@ export function upgradeInput(input: unknown): unknown {
   if (!isRecord(input)) return input
   if (input.kind === 'noted' && input.reset !== undefined)
     return { ...input, reset: tryUpgrade(input.reset, upgradeRecordedReset) }
-  if (input.kind === 'observed') return tryUpgrade(input, splitFinding)
+  if (input.kind === 'observed') return tryUpgrade(input, (old: never) => splitFinding(String(input.name), old))
   if (input.kind === 'service-changes') return { ...input, changes: upgradeChanges(input.changes) }
   return input.kind === 'pair' && input.rows !== undefined ? { ...input, rows: upgradeChanges(input.rows) } : input
 }

@@ -8,11 +8,10 @@ import { buildAlertLabels } from '../../alerts/own/build-update.ts'
 import { ensureFullStop, findAlertCondition, findAlertDefinition } from '../../alerts/own/catalog.ts'
 import { AlertContext } from '../../alerts/own/condition.ts'
 import { findFiringRecord, withCurrentText, withPresentFacts } from '../../alerts/own/current-text.ts'
-import { summarizeNow } from '../../alerts/own/present.ts'
+import { nameGuestNow, summarizeNow, wordNow } from '../../alerts/own/present.ts'
 import { describeStoppedGuest } from '../../checks/guests/guest-down.ts'
 import { adviseOnFailedStart } from '../../checks/guests/losses.ts'
 import { classifyAbsence, isOnServer } from '../../cluster/storage-absences.ts'
-import { formatGuestName } from '../../format.ts'
 import { adviseOnBlockedHost, adviseOnLockout } from '../../guards/remedies.ts'
 import { findTargetOperation } from '../../power/arbiter.ts'
 import { findCondition } from '../../power/presence/presence.ts'
@@ -95,7 +94,7 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
     isLastingRelapse: Boolean(facts.relapsedMs && !facts.orderFailedMs),
     ...(facts.extent !== undefined && { hasExtent: true }),
     ...(source === 'own' && site !== undefined && describeServerAbsence(site, labels)),
-    ...(source === 'own' && site !== undefined && describeAlertGuest(site, labels)),
+    guestTitle: source === 'own' ? site && nameGuestNow(site, labels, record) : undefined,
     ...(source === 'own' && site !== undefined && status === 'firing' && findAlertStanding(site, labels, startsMs)),
   })
   return rewordRestart(adviseSurvivor(alert, site), site)
@@ -205,13 +204,6 @@ function describeFinding(incident: Incident, site: ProblemContext | undefined, s
   return shortenAlertText({ ...text, sharedFinding: shared && ensureFullStop(shared) }, site)
 }
 
-function describeAlertGuest(site: ProblemContext, labels: Labels): Pick<ProblemAlert, 'guestTitle'> {
-  const { vmid } = labels
-  const ids = vmid === undefined ? [labels.guest ?? ''] : [`qemu/${vmid}`, `lxc/${vmid}`]
-  const [guest] = ids.flatMap((id) => findAlertGuest(site, { ...labels, guest: id }) ?? [])
-  return guest === undefined ? {} : { guestTitle: formatGuestName(guest) }
-}
-
 /**
  * Returns the alerts whose condition is currently true, oldest first.
  *
@@ -292,9 +284,14 @@ function recordToProblemAlert(
     stake: findStake(labels, site, record),
     summary:
       summarizeUnreachableHost(site, labels, 'firing') ?? shortenSentence(summarizeNow(site, record, labels), site),
-    text: shortenAlertText(raised === undefined ? '' : condition.describe(context, subject, record), site),
+    text: shortenAlertText(
+      raised === undefined
+        ? ''
+        : wordNow(site, record, labels, toAlertText(condition.describe(context, subject, record))),
+      site,
+    ),
     startsMs: Math.round(since.wallMs),
     ...findAlertStanding(site, labels, since.wallMs),
-    guestTitle: describeAlertGuest(site, labels).guestTitle,
+    guestTitle: nameGuestNow(site, labels, record),
   })
 }
