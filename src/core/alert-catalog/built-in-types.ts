@@ -1,5 +1,6 @@
 import type { Instant } from '../time.ts'
 import type { Words } from '../words.ts'
+import type { Present } from './text.ts'
 import type { AlertSeverity, Labels } from './types.ts'
 
 /**
@@ -134,6 +135,8 @@ export type AlertRecord = {
     readonly sentence: Words
     readonly labels?: Labels
     readonly facts?: AlertFacts
+    /** Kept only until the alert fires, for the event that records that. */
+    readonly present?: Present
   }
 }
 
@@ -161,8 +164,6 @@ export type AlertFacts = Naming & {
   readonly forMs?: number
   /** The technical part of a finding, which a long message leaves out. */
   readonly details?: Words
-  /** What keeps the finding's guest from a restart. A later restart outdates it. */
-  readonly whyNoRestart?: Words
   /** Replaces the `firstStep` of the alert, for a finding whose remedy is known. */
   readonly firstStep?: Words
   /** Set if the alert's VM is frozen because its own system has gone to sleep. */

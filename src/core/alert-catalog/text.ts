@@ -22,20 +22,22 @@ export function toAlertText(text: Words | AlertText): AlertText {
   return typeof text === 'string' || !('finding' in text) ? { finding: text } : text
 }
 
-type Found = {
-  readonly sentence: Words
-  readonly facts?: { readonly firstStep?: Words; readonly details?: Words; readonly whyNoRestart?: Words }
+/** The part of a text that is true now, and so is looked up when it is read. `firstStep` replaces the alert's advice. */
+export type Present = { readonly remarks: Words; readonly firstStep?: Words }
+
+type Found = { readonly sentence: Words; readonly facts?: { readonly firstStep?: Words; readonly details?: Words } }
+
+/** Advice that a finding brings is never left out. */
+const toOwnAdvice = (firstStep: Words | undefined) => (firstStep ? { advice: firstStep, keepsAdvice: true } : {})
+
+/** Returns the parts of what a check or another component has found. */
+export function toFindingText({ sentence, facts }: Found): AlertText {
+  return { finding: sentence, details: facts?.details, ...toOwnAdvice(facts?.firstStep) }
 }
 
-/** Returns the parts of what a check or another component has found. Its own advice is never left out. */
-export function toFindingText({ sentence, facts = {} }: Found): AlertText {
-  const { firstStep, details, whyNoRestart } = facts
-  return {
-    finding: sentence,
-    remarks: whyNoRestart,
-    details,
-    ...(firstStep && { advice: firstStep, keepsAdvice: true }),
-  }
+export function withPresent(text: AlertText, present: Present | undefined): AlertText {
+  if (present === undefined) return text
+  return { ...text, remarks: joinWords([present.remarks, text.remarks]), ...toOwnAdvice(present.firstStep) }
 }
 
 export function joinAlertText(text: Words | AlertText): Words {
@@ -45,8 +47,10 @@ export function joinAlertText(text: Words | AlertText): Words {
 
 export const formatAlertText = (text: Words | AlertText, face?: Face) => formatWords(joinAlertText(text), face)
 
-/** Prints what was found, without any advice. */
-export const formatFinding = (found: Found) => formatAlertText({ ...toFindingText(found), advice: undefined })
+/** Prints what was found and what is true now, without any advice. */
+export function formatFinding(found: Found & { readonly present?: Present }): string {
+  return formatAlertText({ ...withPresent(toFindingText(found), found.present), advice: undefined })
+}
 
 export function mapAlertText(text: AlertText, reword: (part: Words) => Words): AlertText {
   const { finding, sharedFinding, remarks, advice, details, afterword } = text

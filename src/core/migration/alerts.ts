@@ -32,7 +32,7 @@ export function splitFinding(name: string, finding: OldFinding): SplitFinding {
   return {
     ...finding,
     sentence,
-    facts: { ...facts, ...naming, ...(whyNoRestart && { whyNoRestart: whyNoRestart.trim() }) },
+    facts: { ...facts, ...naming },
   }
 }
 

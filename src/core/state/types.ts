@@ -1,5 +1,6 @@
 import type { AlertFacts, AlertRecord } from '../alert-catalog/built-in-types.ts'
 import type { ObservedAlertName } from '../alert-catalog/table.ts'
+import type { Present } from '../alert-catalog/text.ts'
 import type { InboxItem } from '../alert-catalog/types.ts'
 import type { EventCode, GuardCode, Hold, Severity } from '../codes.ts'
 import type { ClockStep, Instant } from '../time.ts'
@@ -705,6 +706,7 @@ export type Input =
       /** Additional labels for the alert. They do not change while the alert is firing. */
       readonly labels?: Readonly<Record<string, string>>
       readonly facts?: AlertFacts
+      readonly present?: Present
       /** A message that says why the alert is firing or why it was resolved. It never contains a secret. */
       readonly sentence: Words
     }

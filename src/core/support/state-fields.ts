@@ -41,6 +41,7 @@ const HOST_STOP = { ...CLEAN_STOP, ...keep('by', 'isReported', 'releasedAt', 're
 const RECOVERY_TIMES = keep('noticeMs', 'bootMs', 'readyMs', 'downMs', 'drainMs', 'returnMs')
 const PHRASE = { ...codes('order'), ...keys('target'), ...text('text', 'lead', 'onPage', 'guestTitle') }
 const WORDS = (phrase: unknown) => (typeof phrase === 'string' ? 'text' : PHRASE)
+const PRESENT = { remarks: WORDS, firstStep: WORDS }
 const NAMING = { ...text('guestTitle', 'partTitle'), ...keep('isFull') }
 const ALERT_FACTS = {
   ...NAMING,
@@ -49,7 +50,6 @@ const ALERT_FACTS = {
   ...keep('forMs', 'orderFailedMs'),
   firstStep: WORDS,
   details: WORDS,
-  whyNoRestart: WORDS,
   serial: 'serial',
   smartdMessages: 'omit',
   occurrenceId: 'omit',
@@ -350,7 +350,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     name: 'alert',
     subject: 'key',
     fired: { naming: NAMING, ...keep('startsMs'), ...text('summary'), fingerprint: 'id', labels: () => ALERT_LABELS },
-    raised: { ...keep('holds'), sentence: WORDS, labels: () => ALERT_LABELS, facts: ALERT_FACTS },
+    raised: { ...keep('holds'), sentence: WORDS, labels: () => ALERT_LABELS, facts: ALERT_FACTS, present: PRESENT },
   },
   upsUnits: {
     ...keep('supply', 'since', 'lastReplyAt', 'restoredAt', 'low', 'fsd', 'chargePercent', 'runtimeMs', 'tells'),
@@ -757,6 +757,7 @@ export const INPUT_FIELDS: { readonly [Kind in Input['kind']]: Rule<Extract<Inpu
     sentence: WORDS,
     labels: () => ALERT_LABELS,
     facts: ALERT_FACTS,
+    present: PRESENT,
   },
   'service-changes': { ...keep('kind'), changes: chooseChangeFields },
   pair: {

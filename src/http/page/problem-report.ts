@@ -13,7 +13,7 @@ import type { ProblemAlert } from '../../core/problems/types.ts'
 import { describeSettling } from '../../core/problems/wording/problem.ts'
 import { isSameWords, PAGE } from '../../core/words.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
-import { currentClusters } from '../views/cluster-models.ts'
+import { currentClusters, getCheckContext } from '../views/cluster-models.ts'
 import { buildProblemLink } from '../views/problem-rows.ts'
 import { toIsoTimestamp } from '../views/timestamps.ts'
 import { foldRefusals } from './fold-refusals.ts'
@@ -40,7 +40,8 @@ type History = {
 /** Describes the problem that an alert belongs or belonged to. An alert without a stored problem stands for itself. */
 export async function loadProblemReport(daemon: Daemon, alertId: number): Promise<ProblemReport | undefined> {
   const { incidents = [], records = [], newestPost } = daemon.alerting?.getProblems?.(alertId) ?? {}
-  const site = { state: daemon.state(), now: daemon.now(), clusters: currentClusters(daemon).map(({ model }) => model) }
+  const clusters = currentClusters(daemon).map(({ model }) => model)
+  const site = { state: daemon.state(), now: daemon.now(), clusters, getCheckContext }
   const lingering = findLingeringAlerts(site.state)
   const alerts = incidents.map((incident) => ({
     ...toProblemAlert(incident, site),

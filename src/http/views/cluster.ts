@@ -276,7 +276,9 @@ function findClusterProblems(model: ClusterModel): SiteProblem[] {
     )
     const messages = listActiveFindings(evaluation, context)
       .filter(({ subject }) => evaluation.alert.forMs <= SHORT_ALERT_DELAY_THRESHOLD_MS || firing.has(subject))
-      .map((finding) => formatFinding(finding))
+      .map((finding) =>
+        formatFinding({ ...finding, present: evaluation.alert.describePresent?.(finding.subject, context) }),
+      )
     const omittedCount = messages.length - MAX_LISTED_NAMES
     const visibleMessages =
       omittedCount > 1

@@ -3,7 +3,6 @@ import type { BuiltInAlertName, CheckAlertName, OwnAlertName } from '../../alert
 import { DELIVERY_ALERTS, GUEST_ALERTS, INSTANCE_ALERTS, PREDICTION_ALERTS } from '../../alert-catalog/table.ts'
 import { type AlertText, toFindingText } from '../../alert-catalog/text.ts'
 import { CHECK_ALERTS, checkAlertSummary, type DeclaredAlert } from '../../checks/catalog.ts'
-import type { State } from '../../state/types.ts'
 import { formatWords, type Words, words } from '../../words.ts'
 import { type Condition, createExplicitCondition } from './condition.ts'
 import type { OwnAlert } from './declaration.ts'
@@ -104,20 +103,13 @@ for (const [name, alert] of CHECK_ALERTS) {
       (subject, naming) => checkAlertSummary(name, subject, naming),
       'The problem is resolved.',
     ),
-    describe: ({ state }, _subject, record) => describeCheckAlert(alert, record, state),
+    describe: (_context, _subject, record) => describeCheckAlert(alert, record),
   })
 }
 
-function describeCheckAlert({ firstStep, keepsAdvice }: DeclaredAlert, record: AlertRecord, state: State): AlertText {
+function describeCheckAlert({ firstStep, keepsAdvice }: DeclaredAlert, record: AlertRecord): AlertText {
   const text = toFindingText(record.raised ?? { sentence: '' })
-  const remarks = isHoldOutdated(record, state) ? undefined : text.remarks
-  return { advice: firstStep, keepsAdvice, ...text, finding: ensureFullStop(text.finding), remarks }
-}
-
-/** The alert about an application is suppressed once its guest's restart is announced, and so keeps its earlier facts. */
-function isHoldOutdated({ since, fired }: AlertRecord, state: State): boolean {
-  const { restart } = state.guestApplications[`${fired?.labels.cluster}/${fired?.labels.guest}`] ?? {}
-  return restart !== undefined && restart.announcedMs >= since.wallMs
+  return { advice: firstStep, keepsAdvice, ...text, finding: ensureFullStop(text.finding) }
 }
 
 /** Appends a period unless the text is empty or ends with `.`, `!` or `?`. Error messages from Proxmox may lack one. */

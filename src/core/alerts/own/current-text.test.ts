@@ -6,14 +6,14 @@ import { AlertContext } from './condition.ts'
 import { withCurrentText } from './current-text.ts'
 import { raiseAlert } from './lifecycle.ts'
 
-const INCIDENT = { status: 'firing', fingerprint: 'a', annotations: { description: 'First.' } }
+const INCIDENT = { status: 'firing', fingerprint: 'a', labels: {}, annotations: { description: 'First.' } }
 
 function withAlert(name, subject, fields = {}) {
   const record = { name, subject, state: 'firing', since: NOON, fired: INCIDENT, ...fields }
   return healthySiteState({ alerts: { [`${name}/${subject}`]: record } })
 }
 
-const read = (state) => withCurrentText(INCIDENT, { state, now: NOON }).annotations.description
+const read = (state) => withCurrentText(INCIDENT, { state, now: NOON, clusters: [] }).annotations.description
 
 test('the description of a dead host follows its state, unless that is unknown', () => {
   const state = withAlert('ProxmoxHostDown', 'pve2')
@@ -25,8 +25,8 @@ test('the alert about a hung VM takes over a new reason, but writes nothing for 
   const raised = { holds: true, sentence: 'Locked for 5 min.' }
   const state = withAlert('ProxmoxGuestHung', 'home/qemu/100', { raised })
   const context = new AlertContext(new Draft(state, NOON), state, false)
-  raiseAlert(context, 'ProxmoxGuestHung', 'home/qemu/100', 'Locked for 6 min.')
+  raiseAlert(context, 'ProxmoxGuestHung', 'home/qemu/100', { sentence: 'Locked for 6 min.' })
   expect(context.state.alerts).toBe(state.alerts)
-  raiseAlert(context, 'ProxmoxGuestHung', 'home/qemu/100', 'Paused.')
+  raiseAlert(context, 'ProxmoxGuestHung', 'home/qemu/100', { sentence: 'Paused.' })
   expect(read(context.state)).toBe('Paused.')
 })

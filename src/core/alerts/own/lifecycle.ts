@@ -1,6 +1,13 @@
-import type { AlertDefinition, AlertFacts, AlertRecord, FlapDamping } from '../../alert-catalog/built-in-types.ts'
+import type { AlertDefinition, AlertRecord, FlapDamping } from '../../alert-catalog/built-in-types.ts'
 import { toRecordKey } from '../../alert-catalog/names.ts'
-import { type AlertText, addAfterword, formatAlertText, toAlertText, toFindingText } from '../../alert-catalog/text.ts'
+import {
+  type AlertText,
+  addAfterword,
+  formatAlertText,
+  toAlertText,
+  toFindingText,
+  withPresent,
+} from '../../alert-catalog/text.ts'
 import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
 import { findGravityChange, isWorse } from '../../alert-catalog/worsening.ts'
 import { isCheckAlert } from '../../checks/catalog.ts'
@@ -58,14 +65,13 @@ export function raiseAlert(
   context: AlertContext,
   name: ConditionAlertName,
   subject: string,
-  sentence: Words,
-  labels?: Labels,
-  facts?: AlertFacts,
+  { sentence, labels, facts, present }: Omit<Raised, 'holds'>,
 ): void {
   const key = toRecordKey(name, subject)
   const existing = context.state.alerts[key]
   if (isAlertDisabled(context, name)) return
-  const raised = { holds: true, sentence, ...(labels && { labels }), ...(facts && { facts }) }
+  const found = { holds: true, sentence, ...(labels && { labels }), ...(facts && { facts }) }
+  const raised = present === undefined || existing?.state === 'firing' ? found : { ...found, present }
   const change = findGravityChange(existing?.raised?.facts, facts)
   if (existing === undefined || existing.state === 'quiet') {
     context.draft.put('alerts', key, { ...pendingAlertRecord(context, name, subject, existing), raised })
@@ -86,7 +92,6 @@ export function raiseAlert(
       guestTitle: facts?.guestTitle ?? known.guestTitle,
       firstStep: facts?.firstStep,
       details: facts?.details,
-      whyNoRestart: facts?.whyNoRestart,
       hang: facts?.hang,
       sharedSentence: facts?.sharedSentence,
     }
@@ -96,7 +101,7 @@ export function raiseAlert(
 
 type Raised = NonNullable<AlertRecord['raised']>
 
-const formatFound = (raised: Raised) => formatAlertText(toFindingText(raised))
+const formatFound = (raised: Raised) => formatAlertText(withPresent(toFindingText(raised), raised.present))
 
 /** Each text costs a write. The checks limit their own, and for other alerts a new figure is not enough. */
 function isNewText(name: ConditionAlertName, stored: Raised, raised: Raised): boolean {
@@ -244,15 +249,26 @@ function fireAlertWhenDue(
     ...(guestTitle !== undefined && { naming: { guestTitle, partTitle } }),
     startsMs: computeStartTimeMs(context, record),
   }
-  saveAlertRecord(context, { ...record, state: 'firing', fired, ...(flapping ? { flapping } : {}) })
+  const raised = record.raised?.present && { ...record.raised, present: undefined }
+  saveAlertRecord(context, {
+    ...record,
+    state: 'firing',
+    fired,
+    ...(raised && { raised }),
+    ...(flapping ? { flapping } : {}),
+  })
   const description = condition.describe(context, record.subject, record)
   transitions.fired.push(buildFiringUpdate(fired, withFlappingNote(description, registered.alert, flapping)))
   const { kind, severity } = registered.alert
   if (kind !== 'observed') return
-  context.draft.report('trouble-observed', formatAlertText(description), {
-    severity: severity === 'emergency' ? 'critical' : severity,
-    ...toEventSubject(context, labels),
-  })
+  context.draft.report(
+    'trouble-observed',
+    formatAlertText(withPresent(toAlertText(description), record.raised?.present)),
+    {
+      severity: severity === 'emergency' ? 'critical' : severity,
+      ...toEventSubject(context, labels),
+    },
+  )
 }
 
 /** Returns the host and the guest that an alert names, so that the alert's events are part of their history. */

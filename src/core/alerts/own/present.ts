@@ -1,8 +1,9 @@
 import type { AlertRecord } from '../../alert-catalog/built-in-types.ts'
 import { isAlert, toRecordKey } from '../../alert-catalog/names.ts'
-import { type AlertText, mapAlertText } from '../../alert-catalog/text.ts'
+import { type AlertText, mapAlertText, type Present, withPresent } from '../../alert-catalog/text.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
-import { isCheckAlert } from '../../checks/catalog.ts'
+import { CHECK_ALERTS, isCheckAlert } from '../../checks/catalog.ts'
+import type { ClusterContext } from '../../checks/frame/check.ts'
 import { indexGuestsById } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { formatGuestName } from '../../format.ts'
@@ -15,11 +16,18 @@ import { AlertContext } from './condition.ts'
 
 // An alert stores what was found. This file looks up what is true now, whenever the alert is read.
 
-export type Moment = { readonly state: State; readonly now: Instant; readonly clusters: readonly ClusterModel[] }
+export type Moment = {
+  readonly state: State
+  readonly now: Instant
+  readonly clusters: readonly ClusterModel[]
+  readonly getCheckContext?: (model: ClusterModel) => ClusterContext
+}
+
+const findModel = ({ clusters }: Moment, name: string | undefined) => clusters.find(({ cluster }) => cluster === name)
 
 /** Returns the guest that has the alert's ID now. An alert about a backup or an application may have only its number. */
-export function findLabelledGuest({ clusters }: Moment, { cluster, guest = '', vmid }: Labels): GuestModel | undefined {
-  const model = clusters.find((each) => each.cluster === cluster)
+function findLabelledGuest(moment: Moment, { cluster, guest = '', vmid }: Labels): GuestModel | undefined {
+  const model = findModel(moment, cluster)
   const guests = model && indexGuestsById(model.guests)
   return vmid === undefined ? guests?.get(guest) : (guests?.get(`qemu/${vmid}`) ?? guests?.get(`lxc/${vmid}`))
 }
@@ -54,8 +62,24 @@ export function wordNow(moment: Moment, record: AlertRecord, labels: Labels, tex
   const guestTitle = nameGuestNow(moment, labels, record)
   // A flapping alert that was renewed for lack of an all-clear has no finding.
   const finding = text.finding || `${summarizeNow(moment, record, labels)}.`
-  const found = isCheckAlert(record.name) ? { ...text, finding } : text
+  const present = findPresent(moment, record, labels, guestTitle)
+  const found = isCheckAlert(record.name) ? withPresent({ ...text, finding }, present) : text
   return guestTitle === undefined ? found : mapAlertText(found, (part) => renameGuest(part, guestTitle))
+}
+
+/** The lock of a guest that has taken the ID of `guestTitle` says nothing about the alert. */
+function findPresent(
+  moment: Moment,
+  { name, subject }: AlertRecord,
+  labels: Labels,
+  guestTitle?: string,
+): Present | undefined {
+  const { describePresent } = CHECK_ALERTS.get(name) ?? {}
+  const guest = describePresent && findLabelledGuest(moment, labels)
+  if (guest === undefined || formatGuestName(guest) !== guestTitle) return undefined
+  const model = findModel(moment, labels.cluster)
+  const context = model && moment.getCheckContext?.(model)
+  return context && describePresent?.(subject.slice(context.source.length + 1), context)
 }
 
 /** The warnings about a root disk and its storage `local` fire before the disk is full. */

@@ -64,12 +64,10 @@ function clearPreviousProcessAlerts(context: AlertContext): void {
   }
 }
 
-function applyObservedAlert(
-  context: AlertContext,
-  { name, subject, holds, sentence, labels, facts }: Extract<Input, { kind: 'observed' }>,
-): void {
+function applyObservedAlert(context: AlertContext, observation: Extract<Input, { kind: 'observed' }>): void {
+  const { name, subject, holds, sentence } = observation
   if (BUILT_IN_ALERTS[name]?.kind !== 'observed' || isAlertDisabled(context, name)) return
-  if (holds) raiseAlert(context, name, subject, sentence, labels, facts)
+  if (holds) raiseAlert(context, name, subject, observation)
   else clearAlert(context, name, subject, sentence)
 }
 
@@ -79,7 +77,7 @@ const EVENT_ALERTS = LASTING_ALERTS.filter(({ onEvent }) => onEvent !== undefine
 function applyEvent(context: AlertContext, event: Event): void {
   for (const { name, onEvent } of EVENT_ALERTS) {
     const change = onEvent?.(context, event)
-    if (change?.holds === true) raiseAlert(context, name, change.subject, change.sentence, undefined, change.facts)
+    if (change?.holds === true) raiseAlert(context, name, change.subject, change)
     else if (change !== undefined) clearAlert(context, name, change.subject, change.sentence)
   }
 }

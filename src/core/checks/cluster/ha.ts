@@ -32,13 +32,10 @@ function haServiceIdToGuestId(sid: string): string {
 }
 
 /** HA recovers a guest by moving only its configuration. The runbook says how to move that back. */
-function explainHaError(guest: GuestModel, context: ClusterContext): string {
-  const { node, vmid, needs } = guest
-  const { storages, replication } = context.model
-  const local = storages.find((entry) => entry.node === node && !entry.shared && needs?.includes(entry.storage))
-  if (local === undefined || replication.some(({ id }) => id.startsWith(`${vmid}-`)))
-    return explainStillDown(guest, context)
-  return `${quoteStartError(guest, context)} Its disk on ${local.storage} may still be on its former node: see the runbook.`
+function describeStrandedDisk({ node, vmid, needs }: GuestModel, { model }: ClusterContext): string {
+  const local = model.storages.find((entry) => entry.node === node && !entry.shared && needs?.includes(entry.storage))
+  if (local === undefined || model.replication.some(({ id }) => id.startsWith(`${vmid}-`))) return ''
+  return ` Its disk on ${local.storage} may still be on its former node: see the runbook.`
 }
 
 const PRESS_START = action({
@@ -63,7 +60,10 @@ const haErrorAlert: CheckAlert = {
       .map(({ sid, node }) => {
         const subject = haServiceIdToGuestId(sid)
         const guest = findGuestById(context.model, subject)
-        const hint = guest === undefined ? '' : quoteHaStartError(guest, context) + explainHaError(guest, context)
+        const hint =
+          guest === undefined
+            ? ''
+            : quoteHaStartError(guest, context) + quoteStartError(guest, context) + describeStrandedDisk(guest, context)
         return {
           subject,
           series: [{ service: sid, node }],
@@ -76,6 +76,12 @@ const haErrorAlert: CheckAlert = {
     if (!model.trusted || model.ha?.fresh !== true || isAwaitingHaRepair('PveHaError', subject, context)) return false
     const guest = findGuestById(model, subject)
     return guest?.running !== true || hasRecovered('PveHaError', guest, context)
+  },
+  describePresent(subject, context) {
+    const guest = findGuestById(context.model, subject)
+    const present =
+      guest && describeStrandedDisk(guest, context) === '' ? explainStillDown(subject, context) : undefined
+    return present && { remarks: present.remarks }
   },
   describeResolution: guestResolutionMessage((name) => words`HA no longer reports an error for ${name}.`),
 }

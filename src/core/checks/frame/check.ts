@@ -6,6 +6,7 @@ import type {
   Naming,
 } from '../../alert-catalog/built-in-types.ts'
 import type { CheckAlertName } from '../../alert-catalog/names.ts'
+import type { Present } from '../../alert-catalog/text.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import type { BootsByNode } from '../../cluster/boots.ts'
 import type { CleanStopIndicators } from '../../cluster/clean-stops.ts'
@@ -144,6 +145,11 @@ export type CheckAlert<Context = ClusterContext> = Gravity & {
    * must be current for the subject's node.
    */
   isKnown?(context: Context, subject: string): boolean
+  /**
+   * Says what is true of a finding's subject now, such as a lock or the reason against a restart. It is asked whenever the
+   * alert is read, also while the finding is suppressed or gone. Returns undefined if the subject is fine or unknown.
+   */
+  describePresent?(subject: string, context: Context): Present | undefined
   /** Returns the message for a resolved alert. It says that the subject has recovered or is no longer checked. */
   describeResolution(subject: string, context: Context): Words
 }

@@ -1,5 +1,6 @@
 import type { AlertFacts } from '../../alert-catalog/built-in-types.ts'
 import type { CheckAlertName } from '../../alert-catalog/names.ts'
+import type { Present } from '../../alert-catalog/text.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import { maxSectionAgeMs } from '../../cluster/freshness.ts'
 import { indexGuestsById } from '../../cluster/guest-state.ts'
@@ -25,6 +26,7 @@ export type AlertObservation = {
   readonly sentence: Words
   readonly labels?: Labels
   readonly facts?: AlertFacts
+  readonly present?: Present
 }
 
 /** A flapping alert whose problem has gone, as the observation that would renew it. */
@@ -176,7 +178,7 @@ export function listActiveFindings(
       subject,
       sentence: sentence || summarize(subject),
       labels,
-      facts: { details: facts?.details, whyNoRestart: facts?.whyNoRestart },
+      facts: { details: facts?.details },
     })),
   ]
 }
@@ -217,7 +219,10 @@ export function toAlertObservations(
         ...(occurrenceId && { occurrenceId }),
         ...finding.facts,
       }
-      findings.push(...findingToObservations(name, subject, { ...finding, facts }, openAlert, previousId))
+      // Only the event of an alert that fires records what was true then.
+      const present =
+        openAlert?.firing || suppressedBy !== undefined ? undefined : alert.describePresent?.(finding.subject, context)
+      findings.push(...findingToObservations(name, subject, { ...finding, facts, present }, openAlert, previousId))
     }
     for (const { subject } of ended) {
       const sentence = alert.describeResolution(subject, context)
@@ -255,7 +260,7 @@ function isAllClearOutdated(
 function findingToObservations(
   name: CheckAlertName,
   subject: string,
-  { suppressedBy, sentence, labels, facts, occurrenceId }: Finding,
+  { suppressedBy, sentence, labels, facts, occurrenceId, present }: Finding & Pick<AlertObservation, 'present'>,
   open: OpenAlert | undefined,
   previousEpisode: string | undefined,
 ): AlertObservation[] {
@@ -264,7 +269,15 @@ function findingToObservations(
     // the problem existed before it was suppressed.
     return open === undefined || open.firing ? [] : [{ name, subject, holds: false, sentence: suppressedBy }]
   }
-  const activeObservation: AlertObservation = { name, subject, holds: true, sentence, facts, ...(labels && { labels }) }
+  const activeObservation: AlertObservation = {
+    name,
+    subject,
+    holds: true,
+    sentence,
+    facts,
+    ...(labels && { labels }),
+    ...(present && { present }),
+  }
   const isNewOccurrence =
     open !== undefined &&
     occurrenceId !== undefined &&

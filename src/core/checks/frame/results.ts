@@ -29,10 +29,11 @@ export function buildCheckResult({ kind, context, alerts }: SourceCheckResults, 
       return [...activeFindings.map((finding) => ({ ...finding, suppressedBy: undefined })), ...suppressedFindings].map(
         (finding): FindingView => {
           const { subject, suppressedBy } = finding
-          const advice = finding.facts?.firstStep ?? definition.firstStep
+          const present = definition.describePresent?.(subject, context)
+          const advice = present?.firstStep ?? finding.facts?.firstStep ?? definition.firstStep
           return {
             ...{ alert, subject, suppressedBy, severity: definition.severity },
-            sentence: formatFinding(finding),
+            sentence: formatFinding({ ...finding, present }),
             firstStep: formatWords(advice),
             firstStepOnPage: formatOnlyForPage(advice),
           }

@@ -1,4 +1,5 @@
 import type { CheckAlertName } from '../../alert-catalog/names.ts'
+import type { Present } from '../../alert-catalog/text.ts'
 import { assessGuest, explainDelay, listTroubledGuests } from '../../assessment/assess.ts'
 import type { ApplicationFailure } from '../../assessment/types.ts'
 import { adviseOnLocks, describeLeftoverLock } from '../../cluster/guest-locks.ts'
@@ -92,11 +93,6 @@ function explainNoRestart(reported: ReportedGuest, { isUncured }: ApplicationSta
     : ''
 }
 
-/** A failed restart stays on record while the applications that it has not cured are down. It says nothing about others. */
-function hasHadRestart({ restart }: ReportedGuest, { isUncured }: ApplicationStatus): boolean {
-  return restart !== undefined && (restart.stage !== 'failed' || isUncured === true)
-}
-
 /** A lock prevents every restart. The reason for a withheld one has named it already. */
 function describeLock({ guest, mayRestart, restartHold }: ReportedGuest, { model }: ClusterContext): string {
   return mayRestart && restartHold?.code === 'locked'
@@ -179,18 +175,14 @@ function listFindings(
       const { application, rings } = failure
       const { down } = application
       const subject = toSubject(reported, application)
-      const quiet = failure.excuses.find(({ code }) => code === 'console')
       const relapsedMs = findLastingRelapseMs(subject, application, context)
-      const restartRemark = quiet === undefined ? explainNoRestart(reported, application) : ` ${quiet.sentence}`
-      const obstacles = `${restartRemark}${describeLock(reported, context)}`
       const relapse = relapsedMs > 0 ? ' This time it has stayed down for more than an hour.' : ''
-      const mayBeOutdated = !hasHadRestart(reported, application)
       const together = selected
         .map((each) => each.application)
         .filter((other) => other.down?.outageMs === down?.outageMs)
       return {
         subject,
-        sentence: words`${describeFailures(reported, together, !rings)}${relapse}${describeFullDisk(reported, context)}${mayBeOutdated ? '' : obstacles}`,
+        sentence: words`${describeFailures(reported, together, !rings)}${relapse}${describeFullDisk(reported, context)}`,
         labels: { guest: reported.guest.id },
         facts: {
           guestTitle: formatGuestName(reported.guest),
@@ -200,8 +192,6 @@ function listFindings(
           relapsedMs,
           applicationNames: [nameApplication(application)],
           details: describeProbes(reported, together),
-          whyNoRestart: (mayBeOutdated && obstacles.trim()) || undefined,
-          firstStep: rings ? adviseWithoutRestart(reported, quiet !== undefined) : undefined,
         },
         suppressedBy: explainDelay(failure),
       }
@@ -218,6 +208,23 @@ function findSubject(subject: string, context: ClusterContext) {
   const guest = findGuestByVmid(Number.parseInt(subject, 10), context)
   const reported = withReport(guest, context)
   return { guest, reported, application: reported?.applications.find((each) => toSubject(reported, each) === subject) }
+}
+
+function describePresent(subject: string, context: ClusterContext): Present | undefined {
+  const { reported, application } = findSubject(subject, context)
+  if (reported === undefined || application === undefined) return undefined
+  const failure = assessGuest(reported.guest, context).applications.find(
+    (each) => each.application.id === application.id,
+  )
+  // A restart that is under way has overtaken every reason against it.
+  const isRestarting = reported.restart?.stage === 'announced' || reported.restart?.stage === 'sent'
+  if (failure === undefined || isRestarting) return undefined
+  const quiet = failure.excuses.find(({ code }) => code === 'console')
+  const restartRemark = quiet?.sentence ?? explainNoRestart(reported, application)
+  return {
+    remarks: `${restartRemark}${describeLock(reported, context)}`.trim(),
+    firstStep: failure.rings ? adviseWithoutRestart(reported, quiet !== undefined) : undefined,
+  }
 }
 
 /** `names` are those of the applications that an alert has reported. The guest may have others that are still watched. */
@@ -265,6 +272,7 @@ const applicationDown: CheckAlert = {
     const isInDoubt = isFailing || (isExcused && !isAnswering)
     return isGuestListFresh(context) && (guest === undefined || (reported !== undefined && !isInDoubt))
   },
+  describePresent,
   describeResolution(subject, context) {
     const { guest, application } = findSubject(subject, context)
     if (guest === undefined) return `Guest ${subject.split('/')[0]} was removed.`

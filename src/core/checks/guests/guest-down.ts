@@ -22,7 +22,7 @@ import {
 } from '../frame/subjects.ts'
 import { guestRebooting } from './guest-rebooting.ts'
 import { guestStuck } from './guest-stuck.ts'
-import { adviseOnFailedStart, explainStillDown, isAwaitingHaRepair, listGuestsLeftDown } from './losses.ts'
+import { explainStillDown, isAwaitingHaRepair, listGuestsLeftDown, quoteStartError } from './losses.ts'
 
 const start = (text: string, lead: string, onPage?: string) => action({ order: 'start', text, lead, onPage })
 
@@ -66,7 +66,7 @@ const guestDown: CheckAlert = {
   findProblems: (context) =>
     listGuestsIn(context, 'stopped')
       .filter((stopped) => isExpectedToRun(stopped.guest, stopped))
-      .map((stopped) => toFinding(stopped, describeStoppedGuest(stopped.guest, context), context)),
+      .map((stopped) => toFinding(stopped, describeStoppedGuest(stopped.guest, context))),
   isKnown(context, subject) {
     if (!isGuestListFresh(context)) return false
     const guest = findGuestById(context.model, subject)
@@ -77,6 +77,7 @@ const guestDown: CheckAlert = {
     if (assessment.stop?.cause === 'unknown' && context.evidence.applications === undefined) return false
     return assessment.condition === 'stopped' && shouldRun(guest) === false
   },
+  describePresent: explainStillDown,
   describeResolution: guestResolutionMessage((name, guest, context) => {
     const assessment = assessGuest(guest, context)
     if (assessment.condition === 'working') return words`${name} is running again.`
@@ -86,14 +87,8 @@ const guestDown: CheckAlert = {
   }),
 }
 
-function toFinding(stopped: AssessedGuest, sentence: Words, context: ClusterContext): Finding {
-  const { guest } = stopped
-  return {
-    subject: guest.id,
-    sentence,
-    facts: adviseOnFailedStart(guest, context),
-    suppressedBy: explainDelay(stopped),
-  }
+function toFinding(stopped: AssessedGuest, sentence: Words): Finding {
+  return { subject: stopped.guest.id, sentence, suppressedBy: explainDelay(stopped) }
 }
 
 const START_ANYWHERE = start('Start it in the watchdog’s web UI or in Proxmox', 'Press', 'Start it here or in Proxmox')
@@ -111,7 +106,7 @@ const guestLeftDown: CheckAlert = {
   summary: (subjectName) => `${subjectName} is still down`,
   findProblems: (context) =>
     listGuestsLeftDown(context).map((lost) =>
-      toFinding(lost, words`${lost.sentence}${explainStillDown(lost.guest, context)}`, context),
+      toFinding(lost, words`${lost.sentence}${quoteStartError(lost.guest, context)}`),
     ),
   isKnown(context, subject) {
     if (!isGuestListFresh(context)) return false
@@ -120,6 +115,7 @@ const guestLeftDown: CheckAlert = {
     const { condition, cause } = assessGuest(guest, context)
     return condition === 'stopped' && cause !== 'failure'
   },
+  describePresent: explainStillDown,
   describeResolution: guestDown.describeResolution,
 }
 
@@ -142,7 +138,7 @@ const guestStopped: CheckAlert = {
       .map((stopped) => {
         const { guest } = stopped
         const sentence = words`${markGuest(guest)} on ${guest.node} ${describeStop({ cause: 'unknown' }, guest.node)}.`
-        const finding = toFinding(stopped, words`${sentence} ${LEFT_OFF}${explainStillDown(guest, context)}`, context)
+        const finding = toFinding(stopped, words`${sentence} ${LEFT_OFF}${quoteStartError(guest, context)}`)
         if (!stopped.isMissedForApplication || finding.suppressedBy !== undefined) return finding
         // The Prometheus rule for `PveGuestDown` reads the exporter, which knows nothing of applications.
         return { ...finding, suppressedBy: 'It is reported as down.', isExported: true }
@@ -154,6 +150,7 @@ const guestStopped: CheckAlert = {
     const assessment = assessGuest(guest, context)
     return isWaived(assessment) || (assessment.condition === 'stopped' && !hasStoppedWithApplication(guest, context))
   },
+  describePresent: explainStillDown,
   describeResolution: guestDown.describeResolution,
 }
 
@@ -180,7 +177,7 @@ const guestOffAfterReboot: CheckAlert = {
       .map((stopped) => {
         const { guest } = stopped
         const sentence = words`${markGuest(guest)} ran until ${guest.node} was rebooted, and is not set to start at boot.`
-        return toFinding(stopped, words`${sentence} ${LEFT_OFF}${explainStillDown(guest, context)}`, context)
+        return toFinding(stopped, words`${sentence} ${LEFT_OFF}${quoteStartError(guest, context)}`)
       })
   },
   // A further reboot, a migration or a new setting ends the finding, although the guest is still off.
@@ -191,6 +188,7 @@ const guestOffAfterReboot: CheckAlert = {
     if (guest === undefined || !hasWantedApplication(guest, context)) return true
     return hasRecovered('PveGuestOffAfterReboot', guest, context)
   },
+  describePresent: explainStillDown,
   describeResolution: guestDown.describeResolution,
 }
 
@@ -219,7 +217,7 @@ export function describeStoppedGuest(guest: GuestModel, context: ClusterContext)
   // The record has no kills of HA guests, and none from before the watchdog started.
   const wasKilled = context.open('PveGuestOomKilled').some(({ subject }) => subject === guest.id)
   const cause = wasKilled ? ' The OOM killer terminated it because memory ran out.' : recordedCause
-  return words`${markGuest(guest)} is stopped on ${guest.node}, although ${reason}.${cause}${explainStillDown(guest, context)}`
+  return words`${markGuest(guest)} is stopped on ${guest.node}, although ${reason}.${cause}${quoteStartError(guest, context)}`
 }
 
 /**

@@ -83,7 +83,7 @@ const guestFrozen: CheckAlert = {
         const { guest } = frozen
         return {
           subject: guest.id,
-          sentence: words`${describeFrozenGuest(frozen, context)}${describeLeftoverLock(guest, context.model)}`,
+          sentence: describeFrozenGuest(frozen, context),
           facts: guest.frozen === 'suspended' ? { isAsleep: true, firstStep: adviseOnSleep(guest) } : undefined,
           suppressedBy: explainDelay(frozen),
         }
@@ -94,6 +94,10 @@ const guestFrozen: CheckAlert = {
     if (guest === undefined || hasRecovered('PveGuestFrozen', guest, context)) return true
     const assessment = assessGuest(guest, context)
     return isWaived(assessment) || assessment.condition === 'frozen' || hasStayedStopped(assessment, context.now)
+  },
+  describePresent(subject, { model }) {
+    const guest = findGuestById(model, subject)
+    return guest && { remarks: describeLeftoverLock(guest, model).trim() }
   },
   describeResolution: guestResolutionMessage((name, guest, context) => {
     if (isSilenced(guest)) return words`Alerts for ${name} are now silenced by a tag.`

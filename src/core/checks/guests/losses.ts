@@ -1,3 +1,4 @@
+import type { Present } from '../../alert-catalog/text.ts'
 import { assessGuest, isWaived } from '../../assessment/assess.ts'
 import { adviseOnLocks } from '../../cluster/guest-locks.ts'
 import { findLoss } from '../../cluster/guest-runs.ts'
@@ -7,8 +8,8 @@ import type { GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
 import { stripFinalPeriod } from '../../format.ts'
 import type { RepairOutlook } from '../../state/features/guest-repairs.ts'
-import { action, markGuest, words } from '../../words.ts'
-import type { ClusterContext, Finding } from '../frame/check.ts'
+import { action, markGuest, type Words, words } from '../../words.ts'
+import type { ClusterContext } from '../frame/check.ts'
 import { findGuestById, listGuestsIn } from '../frame/subjects.ts'
 
 // This file reads the record of guests for the alerts about those that a failure has stopped.
@@ -46,39 +47,43 @@ export function isAwaitingHaRepair(alert: 'PveHaError' | 'PveGuestDown', id: str
   return isFiring && guest !== undefined && findLoss(context.evidence.guestRuns, guest)?.cause === 'ha-error'
 }
 
-/** Says what keeps a guest down, and how to remove its lock. Each sentence begins with a space. */
-export function explainStillDown(guest: GuestModel, context: ClusterContext): string {
-  return describeObstacles(guest, context) + adviseOnLocks([guest], context.model)
+/** Says what keeps a stopped guest down, and how to remove its lock. */
+export function explainStillDown(id: string, context: ClusterContext): Present | undefined {
+  const guest = findGuestById(context.model, id)
+  if (guest?.running !== false) return undefined
+  const remarks = `${describeObstacles(guest, context)}${adviseOnLocks([guest], context.model)}`.trim()
+  return { remarks, firstStep: adviseOnFailedStart(guest, context) }
 }
 
-/** Quotes the error of the last start, says why the watchdog has not started the guest, and ends with its lock. */
+/** Says why the watchdog has not started the guest, and ends with its lock. Each sentence begins with a space. */
 export function describeObstacles(guest: GuestModel, context: ClusterContext): string {
   const lockText = guest.lock === undefined ? '' : ` It is locked (${guest.lock}).`
   return describeOutlook(guest, context) + lockText
 }
 
 function describeOutlook(guest: GuestModel, context: ClusterContext): string {
-  if (context.boots[guest.node]?.gate === 'closed' && awaitsGatedStart(guest, context))
-    return ` It is waiting for the boot gate of ${guest.node}.`
+  if (isBehindClosedGate(guest, context)) return ` It is waiting for the boot gate of ${guest.node}.`
   const outlook = findOutlook(guest, context)
   const sentences = [outlook && OUTLOOK_SENTENCES[outlook.kind], outlook?.isLocked ? undefined : outlook?.reason]
-  return quoteStartError(guest, context) + sentences.map((sentence) => (sentence ? ` ${sentence}` : '')).join('')
+  return sentences.map((sentence) => (sentence ? ` ${sentence}` : '')).join('')
 }
+
+const isBehindClosedGate = (guest: GuestModel, context: ClusterContext) =>
+  context.boots[guest.node]?.gate === 'closed' && awaitsGatedStart(guest, context)
 
 export function quoteStartError(guest: GuestModel, context: ClusterContext): string {
   const error = context.evidence.guestRuns?.[guest.id]?.stop?.failure?.error
-  return error ? ` Its start failed with "${stripFinalPeriod(error)}".` : ''
+  return error && !isBehindClosedGate(guest, context) ? ` Its start failed with "${stripFinalPeriod(error)}".` : ''
 }
 
 const START = action({ order: 'start', text: 'start the guest', lead: 'press' })
-const AFTER_FAILED_START = words`Fix the cause of that error, and then ${START}.`
 
 /** Replaces the advice to start a guest if a start has already failed, and the watchdog will not try again. */
-export function adviseOnFailedStart(guest: GuestModel, context: ClusterContext): Finding['facts'] {
+export function adviseOnFailedStart(guest: GuestModel, context: ClusterContext): Words | undefined {
   const { kind } = findOutlook(guest, context) ?? {}
   if (kind === 'expected' || kind === 'held') return undefined
   const failure = context.evidence.guestRuns?.[guest.id]?.stop?.failure
-  return failure && { firstStep: AFTER_FAILED_START }
+  return failure && words`Fix the cause of that error, and then ${START}.`
 }
 
 /** Reports whether a failure has stopped a guest that neither HA nor "Start at boot" would start. */

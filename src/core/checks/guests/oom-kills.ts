@@ -1,10 +1,11 @@
+import type { Present } from '../../alert-catalog/text.ts'
 import { assessGuest } from '../../assessment/assess.ts'
 import { describeLeftoverLock } from '../../cluster/guest-locks.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { isTaskForGuest } from '../../cluster/tasks.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
-import { action, markGuest, type Words, words } from '../../words.ts'
+import { action, joinWords, markGuest, words } from '../../words.ts'
 import { type Check, type CheckAlert, type ClusterContext, DAY, type Finding, MINUTE } from '../frame/check.ts'
 import { type JournalReading, readingKey } from '../frame/reading.ts'
 import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
@@ -96,7 +97,7 @@ function findRecentKills(context: ClusterContext): Finding[] {
     const { cause, firstStep } = describeLimit(limit, guest, node)
     findings.set(id, {
       subject: id,
-      sentence: words`The OOM killer on ${node} killed ${markGuest(guest)} because ${cause}.${describeRestart(guest, context)}`,
+      sentence: words`The OOM killer on ${node} killed ${markGuest(guest)} because ${cause}.`,
       facts: { firstStep },
     })
   }
@@ -122,11 +123,14 @@ function describeLimit(limit: OomKill['limit'], { vmid }: GuestModel, node: stri
 
 const START_BY_HAND = action({ order: 'start', text: 'It has to be started by hand', lead: 'To start it, press' })
 
-function describeRestart(guest: GuestModel, { evidence, model }: ClusterContext): Words {
-  if (isManagedByHa(guest)) return ''
-  return evidence.predictRepair?.(guest, 'oom').kind === 'expected'
-    ? ' The watchdog restarts it if that is safe, and reports it if it stays down.'
-    : words`${describeLeftoverLock(guest, model)} ${START_BY_HAND}.`
+function describeRestart(id: string, { evidence, model }: ClusterContext): Present | undefined {
+  const guest = findGuestById(model, id)
+  if (guest === undefined || isManagedByHa(guest)) return undefined
+  if (evidence.predictRepair?.(guest, 'oom').kind === 'expected')
+    return { remarks: 'The watchdog restarts it if that is safe, and reports it if it stays down.' }
+  // The alert outlasts the guest's next start.
+  if (guest.running && guest.row.uptimeS < RECOVERED_AFTER_S) return undefined
+  return { remarks: joinWords([describeLeftoverLock(guest, model).trim(), words`${START_BY_HAND}.`]) }
 }
 
 /** Reports whether a container has stopped without a recent stop, shutdown or reboot task. */
@@ -159,6 +163,7 @@ const oomKilled: CheckAlert = {
     if (isLeftDown(guest, context)) return false
     return guest.running === false && shouldRun(guest) === false && elapsedMs(since, context.now) > DAY
   }),
+  describePresent: describeRestart,
   describeResolution: guestResolutionMessage((name, guest) => {
     if (isSilenced(guest)) return words`Alerts for ${name} are now silenced by a tag.`
     return guest.running === true

@@ -5,14 +5,16 @@ import { formatGuestName, formatShortList } from '../../format.ts'
 import { action, words } from '../../words.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, MINUTE } from '../frame/check.ts'
 import { isGuestListFresh, nodeResolutionMessage } from '../frame/subjects.ts'
-import { describeObstacles, describePendingRepair } from './losses.ts'
+import { describeObstacles, describePendingRepair, quoteStartError } from './losses.ts'
 
 const MAX_NAMES = 5
 
 /** Names the guests and says why they are still down. Guests with the same explanation share it. */
 function describeMissedStarts(node: string, missed: readonly GuestModel[], context: ClusterContext): string {
   const formatNames = (guests: readonly GuestModel[]) => formatShortList(guests.map(formatGuestName), MAX_NAMES)
-  const explanations = [...Map.groupBy(missed, (guest) => describeObstacles(guest, context))]
+  const explanations = [
+    ...Map.groupBy(missed, (guest) => quoteStartError(guest, context) + describeObstacles(guest, context)),
+  ]
     .slice(0, MAX_NAMES)
     .map(([text, guests]) => {
       if (text === '' || missed.length === 1) return text

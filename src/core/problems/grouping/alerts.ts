@@ -184,12 +184,17 @@ function describeLatestStop(alert: ProblemAlert, site: ProblemContext | undefine
   const context = findCheckContext(site, labels.cluster)
   if (guest === undefined || context === undefined) return alert
   const usualAdvice = alert.stoppedAgainMs === undefined ? undefined : findAlertDefinition(name)?.firstStep
-  const ownAdvice = adviseOnFailedStart(guest, context)?.firstStep
+  const ownAdvice = adviseOnFailedStart(guest, context)
   const advice = ownAdvice ?? usualAdvice
   if (advice === undefined) return alert
   return {
     ...alert,
-    text: { finding: describeStoppedGuest(guest, context), advice, keepsAdvice: advice === ownAdvice },
+    text: {
+      finding: describeStoppedGuest(guest, context),
+      remarks: alert.text.remarks,
+      advice,
+      keepsAdvice: advice === ownAdvice,
+    },
   }
 }
 

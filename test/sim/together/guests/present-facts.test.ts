@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { loadProblemReport } from '../../../../src/http/page/problem-report.ts'
 import { listProblemViews } from '../../../../src/http/views/problems.ts'
-import { ask, CHECKED, open } from '../applications/night.ts'
+import { ask, CHECKED, OTHER_CHECKED, open } from '../applications/night.ts'
 
 // An alert stores what was found. The name of its guest, a lock and the reason against a restart are looked up.
 
@@ -28,7 +28,8 @@ async function openNight(guests = [CHECKED], guest = {}) {
       await waitFor('PveApplicationDown')
       if (failure === 3) return
       night.act('application-revive')
-      await night.wait(5, () => findAlert('PveApplicationDown') === undefined)
+      // A quicker relapse would be a restart loop.
+      await night.wait(12)
     }
   }
   return { ...night, findAlert, read, waitFor, flap }
@@ -80,4 +81,56 @@ test('a guest that takes the ID of a killed one is not said to have been killed'
   await wait(15)
   const { summary, description } = findAlert('PveGuestOomKilled').annotations
   expect([summary, description]).toEqual(onEachFace(/^(?!.*games).*minecraft \(103\)/s).slice(2))
+})
+
+const RESTARTED = [{ ...CHECKED, restart: true }, OTHER_CHECKED]
+const HELD = /is not being restarted. Another guest has failed too/
+const NOT_HELD = /^(?!.*Another guest has failed).*minecraft \(103\) is down/s
+
+test('a reason against a restart that ends during a backup is no longer given', async () => {
+  const { act, wait, waitFor, findAlert } = await openNight(RESTARTED)
+  act('application-die')
+  act('application-die', { guest: 'postgres' })
+  await waitFor('PveApplicationDown')
+  expect(findAlert('PveApplicationDown').annotations.description).toMatch(HELD)
+  act('backup-start', { forMs: 3_600_000 })
+  await wait(2)
+  act('application-revive', { guest: 'postgres' })
+  await wait(5)
+  expect(findAlert('PveApplicationDown').annotations.description).toMatch(NOT_HELD)
+})
+
+test('a flapping alert does not give the reason that its guest had at the failure', async () => {
+  const { act, wait, flap, findAlert } = await openNight(RESTARTED)
+  act('guest-lock', { lock: 'snapshot' })
+  await flap()
+  await wait(2)
+  expect(findAlert('PveApplicationDown').annotations.description).toContain('is not being restarted. It is locked')
+  act('application-revive')
+  await wait(3)
+  act('guest-unlock')
+  await wait(3)
+  expect(findAlert('PveApplicationDown').annotations.description).toMatch(
+    /^(?!.*(?:not being restarted|lock)).* is down/s,
+  )
+})
+
+test.each([
+  ['PveApplicationDown', 'application-die'],
+  ['PveGuestDown', 'guest-oom'],
+  ['PveGuestOomKilled', 'guest-oom'],
+  ['PveGuestFrozen', 'guest-freeze'],
+])('%s names a lock only while its guest has it, and stores none', async (name, failure) => {
+  const { act, wait, waitFor, findAlert, daemon } = await openNight([CHECKED], { onboot: true, tags: ['no-recover'] })
+  act(failure)
+  act('guest-lock', { lock: 'snapshot' })
+  await waitFor(name)
+  await wait(6)
+  expect(findAlert(name).annotations.description).toContain('run `qm unlock 103`')
+  expect(JSON.stringify(Object.values(daemon().state().alerts).filter((each) => each.name === name))).not.toContain(
+    'lock',
+  )
+  act('guest-unlock')
+  await wait(0.7)
+  expect(findAlert(name).annotations.description).not.toContain('lock')
 })
