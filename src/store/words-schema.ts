@@ -12,5 +12,4 @@ export const alertTextSchema = z.object({
   advice: wordsSchema.optional(),
   keepsAdvice: z.boolean().optional(),
   details: wordsSchema.optional(),
-  afterword: wordsSchema.optional(),
 })

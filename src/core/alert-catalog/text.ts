@@ -6,15 +6,14 @@ export type AlertText = {
   readonly finding: Words
   /** The finding without what differs between guests, for a message that is about several. */
   readonly sharedFinding?: Words
+  /** The technical part of the finding, which a long message leaves out. */
+  readonly details?: Words
   /** What the watchdog is doing about it, or why it does nothing. */
   readonly remarks?: Words
   /** What the owner can do. */
   readonly advice?: Words
   /** Set if the advice is given even while the owner is not needed. */
   readonly keepsAdvice?: boolean
-  /** The technical part of the finding, which a long message leaves out. */
-  readonly details?: Words
-  readonly afterword?: Words
 }
 
 /** A text that has only a finding can stand for itself. */
@@ -40,9 +39,10 @@ export function withPresent(text: AlertText, present: Present | undefined): Aler
   return { ...text, remarks: joinWords([present.remarks, text.remarks]), ...toOwnAdvice(present.firstStep) }
 }
 
+/** Says what was seen, then what is being done, and then what the owner can do. */
 export function joinAlertText(text: Words | AlertText): Words {
-  const { finding, remarks, advice, details, afterword } = toAlertText(text)
-  return withoutMarks(joinWords([finding, remarks, advice, details, afterword]))
+  const { finding, remarks, advice, details } = toAlertText(text)
+  return withoutMarks(joinWords([finding, details, remarks, advice]))
 }
 
 export const formatAlertText = (text: Words | AlertText, face?: Face) => formatWords(joinAlertText(text), face)
@@ -53,7 +53,7 @@ export function formatFinding(found: Found & { readonly present?: Present }): st
 }
 
 export function mapAlertText(text: AlertText, reword: (part: Words) => Words): AlertText {
-  const { finding, sharedFinding, remarks, advice, details, afterword } = text
+  const { finding, sharedFinding, remarks, advice, details } = text
   return {
     ...text,
     finding: reword(finding),
@@ -61,7 +61,6 @@ export function mapAlertText(text: AlertText, reword: (part: Words) => Words): A
     remarks: remarks && reword(remarks),
     advice: advice && reword(advice),
     details: details && reword(details),
-    afterword: afterword && reword(afterword),
   }
 }
 
@@ -71,7 +70,7 @@ export function omitAdvice(text: Words | AlertText): AlertText {
   return parts.keepsAdvice ? parts : { ...parts, advice: undefined }
 }
 
-export const addAfterword = (text: AlertText, sentence: string): AlertText => ({
+export const addRemark = (text: AlertText, sentence: string): AlertText => ({
   ...text,
-  afterword: joinWords([text.afterword, sentence]),
+  remarks: joinWords([text.remarks, sentence]),
 })

@@ -1,5 +1,5 @@
 import type { AlertRecord } from '../alert-catalog/built-in-types.ts'
-import { type AlertText, addAfterword, toAlertText } from '../alert-catalog/text.ts'
+import { type AlertText, addRemark, toAlertText } from '../alert-catalog/text.ts'
 import type { AlertUpdate, Incident } from '../alert-catalog/types.ts'
 import { buildFiringUpdate, buildResolvedUpdate } from '../alerts/own/build-update.ts'
 import { findAlertCondition } from '../alerts/own/catalog.ts'
@@ -51,7 +51,7 @@ export function raiseInheritedAlerts(state: State, openIncidents: readonly Incid
     .map(({ fired, record }) =>
       buildFiringUpdate(
         fired,
-        addAfterword(
+        addRemark(
           describeInherited(state, record, now),
           'This alert was already firing when this instance became the leader.',
         ),

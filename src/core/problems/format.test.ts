@@ -36,7 +36,7 @@ test('a text without its title begins with a capital, unless it begins with a na
   ])
 })
 
-const merge = (alerts: readonly ProblemAlert[]) => mergeGuestTexts(alerts).map((text) => formatAlertText(text))
+const merge = (alerts: readonly ProblemAlert[]) => mergeGuestTexts(alerts).map(({ text }) => formatAlertText(text))
 const inNoJob = (guestTitle: string) => ({ guestTitle, text: { finding: words`${[{ guestTitle }]} is in no job.` } })
 
 test('guests that share a sentence are listed by VMID, whichever node reported first', () => {

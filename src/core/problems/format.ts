@@ -78,13 +78,17 @@ export function stripTitlePrefix<Text extends Words>(text: Text, title: string):
 
 const getVmid = ({ labels }: ProblemAlert) => Number(labels.guest?.split('/').at(-1) ?? 0)
 
+/** A text, and the alerts that it stands for. */
+export type SharedText = { readonly text: AlertText; readonly alerts: readonly ProblemAlert[] }
+
 /** Returns the alerts' texts. Those that differ only in their guest become one that lists the guests by VMID. */
-export function mergeGuestTexts(alerts: readonly ProblemAlert[]): readonly AlertText[] {
-  return [...Map.groupBy(alerts, (alert) => formatAlertText(wordForGuests(alert, ''))).values()].flatMap((group) => {
-    const guests = listGuestTitles(group.toSorted((a, b) => getVmid(a) - getVmid(b)))
-    return group
-      .slice(0, 1)
-      .map((first) => (guests.length > 1 ? wordForGuests(first, formatNameList(guests)) : getTextOrSummary(first)))
+export function mergeGuestTexts(all: readonly ProblemAlert[]): readonly SharedText[] {
+  return [...Map.groupBy(all, (alert) => formatAlertText(wordForGuests(alert, ''))).values()].flatMap((alerts) => {
+    const guests = listGuestTitles(alerts.toSorted((a, b) => getVmid(a) - getVmid(b)))
+    return alerts.slice(0, 1).map((first) => ({
+      alerts,
+      text: guests.length > 1 ? wordForGuests(first, formatNameList(guests)) : getTextOrSummary(first),
+    }))
   })
 }
 

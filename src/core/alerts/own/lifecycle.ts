@@ -2,7 +2,7 @@ import type { AlertDefinition, AlertRecord, FlapDamping } from '../../alert-cata
 import { toRecordKey } from '../../alert-catalog/names.ts'
 import {
   type AlertText,
-  addAfterword,
+  addRemark,
   formatAlertText,
   toAlertText,
   toFindingText,
@@ -286,7 +286,7 @@ export function withFlappingNote(
 ): Words | AlertText {
   if (!isFlapping) return text
   const { afterEnds, cooldownMs } = getDamping(alert)
-  return addAfterword(
+  return addRemark(
     toAlertText(text),
     `It has flapped ${afterEnds} times within an hour, so it will keep firing until it has been stable for ${formatDurationText(cooldownMs)}.`,
   )

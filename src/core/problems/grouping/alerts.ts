@@ -1,6 +1,6 @@
 import type { AlertRecord, Stake } from '../../alert-catalog/built-in-types.ts'
 import { type BuiltInAlertName, isAlert } from '../../alert-catalog/names.ts'
-import { type AlertText, addAfterword, mapAlertText, omitAdvice, toAlertText } from '../../alert-catalog/text.ts'
+import { type AlertText, addRemark, mapAlertText, toAlertText } from '../../alert-catalog/text.ts'
 import type { AlertSeverity, Incident, Labels } from '../../alert-catalog/types.ts'
 import { computeFingerprint } from '../../alerts/fingerprint.ts'
 import { getAlertSummary, getAlertText } from '../../alerts/incidents/incident.ts'
@@ -144,14 +144,14 @@ function rewordGuestAlert(site: ProblemContext | undefined, alert: ProblemAlert)
   return {
     ...alert,
     summary: `${guestTitle} was stopped on purpose, and will be left off`,
-    text: addAfterword(omitAdvice(alert.text), 'If it should stay off, tag it no-alert.'),
+    text: { ...alert.text, advice: 'If it should stay off, tag it no-alert.', keepsAdvice: true },
   }
 }
 
 /** Says why the message about a VM that shows no sign of life makes no sound. */
 function withConsole(alert: ProblemAlert): ProblemAlert {
   const { quiet, text } = alert
-  return quiet?.code === 'console' ? { ...alert, text: addAfterword(text, quiet.sentence) } : alert
+  return quiet?.code === 'console' ? { ...alert, text: addRemark(text, quiet.sentence) } : alert
 }
 
 /**

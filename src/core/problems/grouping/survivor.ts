@@ -4,6 +4,7 @@ import { shouldRun } from '../../cluster/guest-state.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
 import { formatGuestName } from '../../format.ts'
 import { nodeToHostName } from '../../state/node-hosts.ts'
+import { joinWords } from '../../words.ts'
 import { findCheckContext } from '../down/site.ts'
 import { formatNamesWithState, hasText } from '../format.ts'
 import type { ProblemAlert } from '../types.ts'
@@ -33,7 +34,9 @@ export function adviseSurvivor(alert: ProblemAlert, site: ProblemContext | undef
       ? `${survivor.name} has no quorum without ${other.name}, so it cannot start guests, and resets itself if HA is active on it.`
       : `${formatNamesWithState(waiting, 'down')}, because ${survivor.name} starts no guest without ${other.name}.`
   const isUnreachable = site.state.liveHosts[nodeToHostName(site.state, cluster, other.name)]?.verdict === 'down'
-  const advice = isUnreachable ? undefined : BUILT_IN_ALERTS.PveQuorumLost.firstStep
+  const network = isUnreachable ? undefined : BUILT_IN_ALERTS.PveQuorumLost.firstStep
   const wayOut = `Once ${other.name} is certainly off, log in to ${survivor.name} and run \`pvecm expected 1\`.`
-  return hasText(alert) ? { ...alert, text: { finding: harm, advice, afterword: wayOut } } : alert
+  return hasText(alert)
+    ? { ...alert, text: { finding: harm, advice: joinWords([network, wayOut]), keepsAdvice: true } }
+    : alert
 }

@@ -91,7 +91,7 @@ function withoutOutdatedGuests(ending: ResolutionSummary, { nowMs }: MessageCont
  */
 function describeOutcomes(members: readonly ProblemMember[]): readonly string[] {
   const alerts = withoutOutlastedBoots(members).map(({ alert }) => alert)
-  return alerts.length > 1 ? truncateLines(mergeGuestTexts(alerts).map((text) => formatAlertText(text))) : []
+  return alerts.length > 1 ? truncateLines(mergeGuestTexts(alerts).map(({ text }) => formatAlertText(text))) : []
 }
 
 function formatSection(heading: string, bullets: readonly Bullet[]): readonly string[] {

@@ -1,34 +1,26 @@
 import { isAlert } from '../../alert-catalog/names.ts'
 import { isCriticalOrWorse } from '../../alert-catalog/severity.ts'
 import { type AlertText, formatAlertText, joinAlertText, omitAdvice, toAlertText } from '../../alert-catalog/text.ts'
-import { findAlertDefinition } from '../../alerts/own/catalog.ts'
-import { isCheckAlert } from '../../checks/catalog.ts'
 import { formatCount } from '../../format.ts'
 import { skipStep } from '../../time.ts'
 import { formatWords, isSameWords, joinWords, type Words, words } from '../../words.ts'
 import { isClockRunning, PATIENCE_MS } from '../down/records.ts'
-import {
-  formatProgressText,
-  formatRoundedDuration,
-  hasText,
-  listGuestTitles,
-  MAX_NAMES,
-  mergeGuestTexts,
-  stripTitlePrefix,
-} from '../format.ts'
+import { formatProgressText, formatRoundedDuration, stripTitlePrefix } from '../format.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import { isRepairNotice, isRestatement } from '../grouping/members.ts'
-import { type Cause, isOutage, type ProblemMember } from '../grouping/types.ts'
+import { isOutage, type ProblemMember } from '../grouping/types.ts'
 import type { Consequence, Problem, ProblemAlert } from '../types.ts'
 import { adviseOnDelay } from './advice.ts'
-import { type Bullet, formatBullets, MAX_CONSEQUENCES, truncateLines } from './bullets.ts'
-import { isStandingNotice } from './problem.ts'
-import type { MessageContext, ProblemText } from './types.ts'
+import { type Bullet, formatBullets, MAX_CONSEQUENCES } from './bullets.ts'
+import { describeAlerts, findUsualAdvice, listAdvice, wordFinding } from './descriptions.ts'
+import type { MessageContext, Outline, ProblemText } from './types.ts'
 
 // This file words the lines of a message about an open problem.
 
 /** This leaves room for the emoji and the severity before the title. */
 const MAX_WORDS = 78
+/** A channel may cut off the end of a longer text. Pushover takes 1,024 characters, with the times and the links. */
+const MAX_UNCUT_CHARACTERS = 700
 
 /**
  * What a message leaves to the problem's screen.
@@ -49,18 +41,7 @@ const BRIEF: Form = { omitsAsides: true, omitsDetails: true }
 const BRIEFEST: Form = { ...BRIEF, omitsProbes: true }
 const FORMS: readonly Form[] = [{}, { omitsAsides: true }, BRIEF, { ...BRIEF, omitsRestatements: true }]
 
-export type Outline = {
-  readonly context: MessageContext
-  /** The problem's cause, reworded if it has cleared. */
-  readonly cause: Cause
-  readonly problem: Problem
-  readonly title: string
-  /** The alerts that deserve a description. `lead` is the one that gives the title. */
-  readonly urgent: readonly ProblemAlert[]
-  readonly lead?: ProblemAlert
-}
-
-type Lines = Pick<ProblemText, 'lines' | 'actionLine'>
+type Lines = Pick<ProblemText, 'lines' | 'actionLine' | 'advice'>
 
 /** Returns the fullest form that is short enough to be read at night. */
 export function formatLines(outline: Outline): Lines {
@@ -74,6 +55,7 @@ export function formatLines(outline: Outline): Lines {
   return composeLines(outline, BRIEFEST)
 }
 
+/** A message says what was seen, then what is being done, and then what the owner can do. */
 function composeLines(outline: Outline, form: Form): Lines {
   const { context, cause, problem, title, urgent } = outline
   const handling = problem.status === 'handled' ? describeHandling(context) : ''
@@ -90,27 +72,35 @@ function composeLines(outline: Outline, form: Form): Lines {
     return { ...alert, text: hasOtherAdvice ? { ...omitAdvice(text), sharedFinding: undefined } : text }
   }
   const descriptions = describeAlerts(outline, described.map(shorten))
-  const actionDescription = descriptions.find(({ text }) => isAction(text) || isAction(text.advice))
-  const actionLine =
-    action === undefined
-      ? ''
-      : words`Action required: ${actionDescription ? joinDescription(actionDescription) : action}`
-  const lines = [
-    ...descriptions.map((description) =>
-      description === actionDescription ? actionLine : stripTitlePrefix(joinDescription(description), title),
-    ),
-    ...describeCause(outline, form),
-    actionDescription === undefined ? actionLine : '',
-    handling,
+  const acting = descriptions.find(({ text }) => isAction(text) || isAction(text.advice))
+  // The text of an alert about a host has no separate advice, so all of it is the action.
+  const isWhollyAction = acting !== undefined && acting.text.advice === undefined
+  const call = isWhollyAction ? wordFinding(acting) : (acting?.text.advice ?? action)
+  const actionLine = call === undefined ? '' : words`Action required: ${call}`
+  const others = descriptions.filter((each) => each !== acting)
+  const [first = '', ...further] = (isWhollyAction ? others : descriptions).map((each) =>
+    stripTitlePrefix(wordFinding(each), title),
+  )
+  const { seen = '', progress = '', advice = '' } = describeCause(outline, form)
+  const list = [...formatBullets(listBullets(outline, described, form)), describeInhibited(context)]
+  const ending = [
     ...(form.omitsAsides && handling === '' ? [] : describeRepairs(context)),
-    ...formatBullets(listBullets(outline, described, form)),
-    context.inhibitedCount > 0
-      ? `• ${formatCount(context.inhibitedCount, 'more alert is', 'more alerts are')} inhibited by this problem`
-      : '',
+    ...[progress, handling],
+    ...[...listAdvice(outline, others), advice].filter((line) => !isSameWords(line, call)),
+    actionLine,
   ]
+  const ordered = [first, ...further, seen, ...list, ...ending]
+  const isLong = formatWords(joinWords(ordered)).length > MAX_UNCUT_CHARACTERS
+  const lines = isLong ? [first, seen, ...ending, ...further, ...list] : ordered
   const distinct = new Map(lines.map((line) => [formatWords(line), line]))
   distinct.delete('')
-  return { lines: [...distinct.values()], actionLine: distinct.get(formatWords(actionLine)) }
+  const given = [call, advice, ...descriptions.map(({ text }) => text.advice)].filter((each) => each !== undefined)
+  return { advice: given, lines: [...distinct.values()], actionLine: distinct.get(formatWords(actionLine)) }
+}
+
+function describeInhibited({ inhibitedCount }: MessageContext): string {
+  if (inhibitedCount <= 0) return ''
+  return `• ${formatCount(inhibitedCount, 'more alert is', 'more alerts are')} inhibited by this problem`
 }
 
 function selectLeading({ cause, urgent, lead = urgent.at(-1), problem }: Outline): readonly ProblemAlert[] {
@@ -122,8 +112,6 @@ function selectLeading({ cause, urgent, lead = urgent.at(-1), problem }: Outline
   return urgent.filter(({ text }) => isSameWords(joinAlertText(text), chosen && joinAlertText(chosen.text)))
 }
 
-const findUsualAdvice = (name: string | undefined) => findAlertDefinition(name ?? '')?.firstStep
-
 /** The advice of the leading alert says more than that for any repair that is late. */
 function chooseAction({ cause, problem: { action }, lead }: Outline): Words | undefined {
   const usualAdvice = findUsualAdvice(lead?.name)
@@ -131,31 +119,15 @@ function chooseAction({ cause, problem: { action }, lead }: Outline): Words | un
   return hasAdvice && action === adviseOnDelay(cause) ? usualAdvice : action
 }
 
-/** `heading` names the subject of a text that does not. */
-type Description = { readonly heading?: string; readonly text: AlertText }
+type CauseLines = { readonly seen?: Words; readonly progress?: string; readonly advice?: Words }
 
-const joinDescription = ({ heading, text }: Description) => joinWords([heading, joinAlertText(text)])
-
-/** Describes the alerts, newest first unless they are merged. Only the first gives the advice that they share. */
-function describeAlerts({ cause, title, lead }: Outline, alerts: readonly ProblemAlert[]): readonly Description[] {
-  const usualAdvice = findUsualAdvice(lead?.name)
-  const isMerged = (cause.kind === 'group' && alerts.length > 1) || listGuestTitles(alerts).length > MAX_NAMES
-  if (isMerged && isStandingNotice(cause)) return [{ text: { finding: '', advice: usualAdvice } }]
-  // Only the description of a check names its subject. The others rely on their summary.
-  const describe = ({ name, summary, text }: ProblemAlert): Description =>
-    hasText({ text }) && (summary === title || isCheckAlert(name ?? '')) ? { text } : { heading: `${summary}.`, text }
-  const descriptions = isMerged
-    ? truncateLines(mergeGuestTexts(alerts)).map((text) => ({ text: toAlertText(text) }))
-    : alerts.map(describe).toReversed()
-  return descriptions.map((description, index) =>
-    index > 0 && isSameWords(description.text.advice, usualAdvice)
-      ? { ...description, text: omitAdvice(description.text) }
-      : description,
-  )
+function splitDetail(detail: Problem['detail'] = ''): CauseLines {
+  const text = toAlertText(detail)
+  return { seen: wordFinding({ text }), advice: text.advice }
 }
 
 /** A message that leads with a consequence gives its cause one line. */
-function describeCause({ context, cause, problem, title, urgent, lead }: Outline, form: Form): readonly Words[] {
+function describeCause({ context, cause, problem, title, urgent, lead }: Outline, form: Form): CauseLines {
   const { doing, due, action, status } = problem
   const progress = doing === undefined ? '' : formatProgressText(doing, due?.what, due && due.atMs - context.nowMs)
   // Which peer misses a node matters only to an owner who has to act.
@@ -164,23 +136,28 @@ function describeCause({ context, cause, problem, title, urgent, lead }: Outline
   if (cause.kind === 'group') {
     // The alerts of a group give the advice, unless they still belong to the problem that caused them.
     const isAdviceMissing = urgent.length === 0 && context.record.goneMs === undefined
-    const advice = joinAlertText(detail ?? findUsualAdvice(cause.labels?.alertname) ?? '')
-    return [isAdviceMissing ? advice : '', progress]
+    const text = detail ?? { finding: '', advice: findUsualAdvice(cause.labels?.alertname) }
+    return { ...(isAdviceMissing && splitDetail(text)), progress }
   }
   const isProgressAside = form.omitsAsides && status === 'needs-you'
   if (title === problem.title) {
     // Without an action, the detail has the advice.
     const isDetailShown = !form.omitsDetails || action === undefined || cause.kind === 'power'
-    return [isDetailShown ? joinAlertText(detail ?? '') : '', isProgressAside && action !== undefined ? '' : progress]
+    return {
+      ...(isDetailShown && splitDetail(detail)),
+      progress: isProgressAside && action !== undefined ? '' : progress,
+    }
   }
-  if (lead?.labels.host !== undefined && lead.labels.host === cause.host && action !== undefined) return []
-  if (isOutage(cause) && cause.hasEnded) return [`${problem.title}.`]
+  if (lead?.labels.host !== undefined && lead.labels.host === cause.host && action !== undefined) return {}
+  if (isOutage(cause) && cause.hasEnded) return { seen: `${problem.title}.` }
   const silence = cause.kind === 'power' ? cause.silence : undefined
   const shownDetail = form.omitsDetails ? silence : detail && omitAdvice(detail)
   // Only the progress says that a cause has cleared.
   const shownProgress = isProgressAside && !cause.hasEnded ? '' : progress
   const heading = beginsWithTitle(shownDetail, problem) ? '' : `${problem.title}.`
-  return [joinWords([heading, joinAlertText(shownDetail ?? ''), shownProgress])]
+  const { seen, advice } = splitDetail(shownDetail)
+  // The progress calls the cause "it", so it stays beside that.
+  return { seen: joinWords([heading, seen, shownProgress]), advice }
 }
 
 const beginsWithTitle = (detail: Problem['detail'], { title }: Problem) =>

@@ -9,9 +9,9 @@ import { isCurrentlyUrgent, isLeftBehind, isPrimaryAlert, isUrgentRole } from '.
 import type { RingTopic } from '../grouping/record.ts'
 import { asOutage, type Cause, isOutage, type ProblemMember } from '../grouping/types.ts'
 import { listNeeds } from '../loudness/status.ts'
-import { formatLines, type Outline } from './message-lines.ts'
+import { formatLines } from './message-lines.ts'
 import { describeSettling, listFrozenGuests, toProblem, withOneQuorumLoss } from './problem.ts'
-import type { MessageContext, ProblemText } from './types.ts'
+import type { MessageContext, Outline, ProblemText } from './types.ts'
 
 // This file chooses what a message about an open problem leads with.
 

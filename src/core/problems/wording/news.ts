@@ -1,9 +1,9 @@
 import { findReportedCondition, isApplicationAlert, reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import type { AlertNames } from '../../alert-catalog/names.ts'
 import { highestSeverity } from '../../alert-catalog/severity.ts'
-import { formatAlertText, joinAlertText } from '../../alert-catalog/text.ts'
+import { formatAlertText } from '../../alert-catalog/text.ts'
 import { MINUTE_MS, skipStep } from '../../time.ts'
-import { isSameWords, words } from '../../words.ts'
+import { formatWords, isSameWords, type Words, words } from '../../words.ts'
 import { toGuestRecordKey } from '../down/guests.ts'
 import type { DownRecord } from '../down/types.ts'
 import { mergeGuestTexts, splitTitle, stripTitlePrefix } from '../format.ts'
@@ -23,6 +23,7 @@ import { asOutage, isOutage, type ProblemMember } from '../grouping/types.ts'
 import { listCoveredKeys } from '../loudness/rings.ts'
 import type { ProblemAlert } from '../types.ts'
 import { formatBullets, truncateLines } from './bullets.ts'
+import { wordFinding } from './descriptions.ts'
 import { buildProblemText, isCauseHidden } from './message-text.ts'
 import { describeSettling } from './problem.ts'
 import type { MessageContext, ProblemText } from './types.ts'
@@ -207,7 +208,7 @@ export function listReturns({ cause, members }: Situation, named: readonly strin
 /** Words a post that says only which guests of a problem are back. */
 export function buildReturnText({ members }: MessageContext, returns: readonly ProblemMember[]): ProblemText {
   const texts = mergeGuestTexts(withoutOutlastedBoots(returns).map(({ alert }) => alert))
-  const [first = '', ...others] = texts.map((text) => formatAlertText(text))
+  const [first = '', ...others] = texts.map(({ text }) => formatAlertText(text))
   const { title = first, lines } = splitTitle(first)
   const open = members.filter(isOngoing).map(({ alert }) => ({ sentence: alert.summary, alert }))
   return {
@@ -239,8 +240,17 @@ export function buildAddendum(context: MessageContext, newcomers: readonly Probl
 
 /** Begins a post with the alerts that have become worse, since its title may be about an earlier fault. */
 export function withWorsenings(text: ProblemText, worsened: readonly ProblemAlert[]): ProblemText {
-  const descriptions = worsened.map((alert) => joinAlertText(alert.text))
-  const repeated = descriptions.flatMap((description) => [description, stripTitlePrefix(description, text.title)])
+  const findings = worsened.map(wordFinding)
+  const repeated = findings.flatMap((finding) => [finding, stripTitlePrefix(finding, text.title)])
   const rest = text.lines.filter((line) => !repeated.some((each) => isSameWords(each, line)))
-  return { ...text, lines: [...descriptions.map((description) => words`Worse than before: ${description}`), ...rest] }
+  const hasAdvice = (advice: Words) => text.advice?.some((each) => isSameWords(each, advice))
+  const advice = new Map(
+    worsened.flatMap(({ text: { advice } }) =>
+      advice && !hasAdvice(advice) ? [[formatWords(advice), advice] as const] : [],
+    ),
+  )
+  return {
+    ...text,
+    lines: [...findings.map((finding) => words`Worse than before: ${finding}`), ...rest, ...advice.values()],
+  }
 }

@@ -3,7 +3,8 @@ import type { ClockStep } from '../../time.ts'
 import type { Words } from '../../words.ts'
 import type { ProblemRecord, RingTopic } from '../grouping/record.ts'
 import type { Situation } from '../grouping/situation.ts'
-import type { TimeFormatter } from '../types.ts'
+import type { Cause } from '../grouping/types.ts'
+import type { Problem, ProblemAlert, TimeFormatter } from '../types.ts'
 
 export type MessageContext = Situation & {
   readonly record: ProblemRecord
@@ -11,6 +12,17 @@ export type MessageContext = Situation & {
   readonly inhibitedCount: number
   readonly formatTime: TimeFormatter
   readonly clockStep?: ClockStep
+}
+
+export type Outline = {
+  readonly context: MessageContext
+  /** The problem's cause, reworded if it has cleared. */
+  readonly cause: Cause
+  readonly problem: Problem
+  readonly title: string
+  /** The alerts that deserve a description. `lead` is the one that gives the title. */
+  readonly urgent: readonly ProblemAlert[]
+  readonly lead?: ProblemAlert
 }
 
 /** The text of a message about a problem. */
@@ -24,6 +36,8 @@ export type ProblemText = {
   readonly isReminder: boolean
   /** The line that calls the owner to act, if there is one. */
   readonly actionLine?: Words
+  /** The advice that the lines give. */
+  readonly advice?: readonly Words[]
   /** The reason for which the owner is needed. It is set only if the closing message would not show it. */
   readonly topic?: RingTopic
   /** The ID of the incident whose restart the message announces. Such a message ignores quiet hours. */
