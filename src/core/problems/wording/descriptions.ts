@@ -1,3 +1,4 @@
+import { isCriticalOrWorse } from '../../alert-catalog/severity.ts'
 import { type AlertText, joinAlertText, omitAdvice } from '../../alert-catalog/text.ts'
 import { findAlertDefinition } from '../../alerts/own/catalog.ts'
 import { isCheckAlert } from '../../checks/catalog.ts'
@@ -11,6 +12,7 @@ import {
   mergeGuestTexts,
   type SharedText,
 } from '../format.ts'
+import type { ProblemAlert } from '../types.ts'
 import { truncateLines } from './bullets.ts'
 import { isStandingNotice } from './problem.ts'
 import type { Outline } from './types.ts'
@@ -22,16 +24,26 @@ export type Description = SharedText & { readonly heading?: string }
 
 export const findUsualAdvice = (name: string | undefined) => findAlertDefinition(name ?? '')?.firstStep
 
-/** Describes the alerts, newest first unless they are merged. */
+const isRinging = ({ severity, quiet }: ProblemAlert) => isCriticalOrWorse(severity) && quiet === undefined
+
+/** Returns the alerts that ring, or all if none does. */
+export function preferRinging(alerts: readonly ProblemAlert[]): readonly ProblemAlert[] {
+  return alerts.some(isRinging) ? alerts.filter(isRinging) : alerts
+}
+
+const putRingingFirst = (alerts: readonly ProblemAlert[]) =>
+  alerts.toSorted((a, b) => Number(isRinging(b)) - Number(isRinging(a)))
+
+/** Describes the alerts that ring and then the others, each newest first unless they are merged. */
 export function describeAlerts({ cause, title, lead }: Outline, alerts: Outline['urgent']): readonly Description[] {
   const isMerged = (cause.kind === 'group' && alerts.length > 1) || listGuestTitles(alerts).length > MAX_NAMES
   if (isMerged && isStandingNotice(cause))
     return [{ alerts, text: { finding: '', advice: findUsualAdvice(lead?.name) } }]
   if (isMerged)
-    return truncateLines(mergeGuestTexts(alerts)).map((merged) =>
+    return truncateLines(mergeGuestTexts(putRingingFirst(alerts))).map((merged) =>
       typeof merged === 'string' ? { alerts: [], text: { finding: merged } } : merged,
     )
-  return alerts.toReversed().map((alert) => {
+  return putRingingFirst(alerts.toReversed()).map((alert) => {
     const { name, summary, text } = alert
     // Only the description of a check names its subject. The others rely on their summary.
     const namesSubject = hasText(alert) && (summary === title || isCheckAlert(name ?? ''))

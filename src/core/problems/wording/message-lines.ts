@@ -12,7 +12,7 @@ import { isOutage, type ProblemMember } from '../grouping/types.ts'
 import type { Consequence, Problem, ProblemAlert } from '../types.ts'
 import { adviseOnDelay } from './advice.ts'
 import { type Bullet, formatBullets, MAX_CONSEQUENCES } from './bullets.ts'
-import { describeAlerts, findUsualAdvice, listAdvice, wordFinding } from './descriptions.ts'
+import { describeAlerts, findUsualAdvice, listAdvice, preferRinging, wordFinding } from './descriptions.ts'
 import type { MessageContext, Outline, ProblemText } from './types.ts'
 
 // This file words the lines of a message about an open problem.
@@ -103,11 +103,16 @@ function describeInhibited({ inhibitedCount }: MessageContext): string {
   return `• ${formatCount(inhibitedCount, 'more alert is', 'more alerts are')} inhibited by this problem`
 }
 
-function selectLeading({ cause, urgent, lead = urgent.at(-1), problem }: Outline): readonly ProblemAlert[] {
+function selectLeading({
+  cause,
+  urgent,
+  lead = preferRinging(urgent).at(-1),
+  problem,
+}: Outline): readonly ProblemAlert[] {
   if (cause.kind !== 'group')
     return urgent.filter((alert) => alert === lead || isSameWords(joinAlertText(alert.text), problem.action))
   // An owner who counts on a restart has to learn that there will be none.
-  const chosen = [...urgent, lead].findLast((alert) => alert?.isRestartWithheld) ?? lead
+  const chosen = [...preferRinging(urgent), lead].findLast((alert) => alert?.isRestartWithheld) ?? lead
   // The applications of a guest share one description.
   return urgent.filter(({ text }) => isSameWords(joinAlertText(text), chosen && joinAlertText(chosen.text)))
 }

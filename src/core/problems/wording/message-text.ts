@@ -9,6 +9,7 @@ import { isCurrentlyUrgent, isLeftBehind, isPrimaryAlert, isUrgentRole } from '.
 import type { RingTopic } from '../grouping/record.ts'
 import { asOutage, type Cause, isOutage, type ProblemMember } from '../grouping/types.ts'
 import { listNeeds } from '../loudness/status.ts'
+import { preferRinging } from './descriptions.ts'
 import { formatLines } from './message-lines.ts'
 import { describeSettling, listFrozenGuests, toProblem, withOneQuorumLoss } from './problem.ts'
 import type { MessageContext, Outline, ProblemText } from './types.ts'
@@ -32,7 +33,8 @@ export function buildProblemText(context: MessageContext): ProblemText {
   const problem = toProblem({ ...context, cause })
   const announcement = members.find(({ alert }) => alert.isAnnouncement)
   const urgent = listUrgentMembers(context, cause, announcement ? [announcement] : withOneQuorumLoss(members))
-  const lead = urgent.findLast((member) => isUrgentRole(member) || isLeftBehind(member, cause))?.alert
+  const candidates = urgent.filter((member) => isUrgentRole(member) || isLeftBehind(member, cause))
+  const lead = preferRinging(candidates.map(({ alert }) => alert)).at(-1)
   const title = formatTitle(cause, urgent, lead) ?? problem.title
   const outline = { context, cause, problem, title, lead, urgent: urgent.map(({ alert }) => alert) }
   // Limit the message's severity to the highest severity among this channel's alerts. Otherwise a critical root cause
