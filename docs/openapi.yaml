@@ -901,7 +901,7 @@ paths:
                         at: { type: string, format: date-time, description: a timestamp in UTC }
                         kind:
                           type: string
-                          enum: [ fired, changed, escalated, note, muted, unmuted, acknowledged, sent, failed, resolved ]
+                          enum: [ fired, changed, escalated, note, filed, muted, unmuted, acknowledged, sent, failed, resolved ]
                         sentence: { type: string }
                       required: [ at, kind, sentence ]
                     description: the history of the alert, oldest first

@@ -89,6 +89,7 @@ const TIMELINE_KINDS = [
   'changed',
   'escalated',
   'note',
+  'filed',
   'muted',
   'unmuted',
   'acknowledged',

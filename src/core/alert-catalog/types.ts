@@ -91,8 +91,19 @@ export type Incident = {
   readonly remindAtMs?: number
 }
 
+/** A `filed` entry says how the watchdog has sorted the alert, which no message repeats. */
 export type TimelineKind =
-  'fired' | 'changed' | 'escalated' | 'note' | 'muted' | 'unmuted' | 'acknowledged' | 'sent' | 'failed' | 'resolved'
+  | 'fired'
+  | 'changed'
+  | 'escalated'
+  | 'note'
+  | 'filed'
+  | 'muted'
+  | 'unmuted'
+  | 'acknowledged'
+  | 'sent'
+  | 'failed'
+  | 'resolved'
 export type TimelineEntry = {
   readonly incident: number
   readonly atMs: number

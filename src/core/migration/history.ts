@@ -28,5 +28,8 @@ export const LOOPED_BACK_NOTES = {
   new: 'Alertmanager has received it and sent it back.',
 }
 
+/** These notes were repeated in messages. Each is a pattern for SQL's `like`. */
+export const FILING_NOTES = [LOOPED_BACK_NOTES.new, 'This alert is no longer part of the problem %']
+
 /** A message for which no channel was configured is sent once there is one. It had the code of any other dead letter. */
 export const NO_CHANNEL_ERROR = { channel: 'none', oldBeginning: 'No channel of the receiver', newCode: 'no-channel' }

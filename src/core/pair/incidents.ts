@@ -53,7 +53,7 @@ export function raiseInheritedAlerts(state: State, openIncidents: readonly Incid
         fired,
         addRemark(
           describeInherited(state, record, now),
-          'This alert was already firing when this instance became the leader.',
+          'It began before this instance took over, so you may know of it already.',
         ),
       ),
     )

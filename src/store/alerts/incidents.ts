@@ -220,6 +220,7 @@ const TIMELINE_KINDS: readonly TimelineKind[] = [
   'changed',
   'escalated',
   'note',
+  'filed',
   'muted',
   'unmuted',
   'acknowledged',

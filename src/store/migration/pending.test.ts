@@ -173,11 +173,11 @@ test('the history keeps the facts that only its sentences had', () => {
   const { events } = store.events({ limit: 1_000 })
   expect(events.filter(({ facts }) => facts?.action === 'reboot').map(({ host }) => host)).toEqual(['pve2', 'pve1'])
   const texts = JSON.stringify([events, store.alerts.listIncidents({ limit: 1_000 }), store.load().alerts])
-  expect(texts).toContain('old (104) is not in any backup job')
+  expect(texts).toContain('{"guestTitle":"old (104)"}," is not in any backup job')
   expect(texts).not.toContain('(qemu/')
   store.close()
-  expect(query(file, 'select sentence from timeline where id = 1')).toEqual([
-    { sentence: 'Alertmanager has received it and sent it back.' },
+  expect(query(file, 'select kind, sentence from timeline where id = 1')).toEqual([
+    { kind: 'filed', sentence: 'Alertmanager has received it and sent it back.' },
   ])
   expect(query(file, 'select error_code as code from delivery where id <= 2')).toEqual([
     { code: 'no-channel' },

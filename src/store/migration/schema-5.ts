@@ -1,7 +1,13 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { parseJson, parseJsonObject } from '../../core/json.ts'
 import { convertMatchers } from '../../core/migration/alerts.ts'
-import { convertAnnotations, convertEvent, LOOPED_BACK_NOTES, NO_CHANNEL_ERROR } from '../../core/migration/history.ts'
+import {
+  convertAnnotations,
+  convertEvent,
+  FILING_NOTES,
+  LOOPED_BACK_NOTES,
+  NO_CHANNEL_ERROR,
+} from '../../core/migration/history.ts'
 import type { FindAlert } from '../../core/migration/problems.ts'
 import { convertRecord } from '../../core/migration/records.ts'
 import { convertRow } from '../../core/migration/state.ts'
@@ -116,6 +122,9 @@ function planHistory(database: DatabaseSync): Edit[] {
       LOOPED_BACK_NOTES.new,
       LOOPED_BACK_NOTES.old,
     ],
+    ...FILING_NOTES.map(
+      (note): Edit => ["update timeline set kind = 'filed' where kind = 'note' and sentence like ?", note],
+    ),
     [
       'update delivery set error_code = ? where channel = ? and instr(error_sentence, ?) = 1',
       newCode,

@@ -197,14 +197,14 @@ describe('a built-in alert that comes back from Alertmanager', () => {
     expect(step).toMatchObject({
       of: 7,
       events: ['firing'],
-      lines: ['note: Alertmanager has received it and sent it back.'],
+      lines: ['filed: Alertmanager has received it and sent it back.'],
     })
     expect(step?.incident).toEqual(incident())
   })
 
   test('an echo from Alertmanager is noted in the timeline once', () => {
     const story = [
-      { incident: 7, atMs: 1, kind: 'note' as const, sentence: 'Alertmanager has received it and sent it back.' },
+      { incident: 7, atMs: 1, kind: 'filed' as const, sentence: 'Alertmanager has received it and sent it back.' },
     ]
     expect(taken(back, { firing: incident(), story })).toMatchObject([{ lines: [] }])
   })

@@ -217,11 +217,11 @@ export function applyLoopedBackAlert(
   existing: Incident,
   timeline: readonly TimelineEntry[],
 ): IncidentChange {
-  const hasNote = timeline.some(({ kind, sentence }) => kind === 'note' && sentence === LOOPED_BACK_NOTE)
+  const hasNote = timeline.some(({ kind, sentence }) => kind === 'filed' && sentence === LOOPED_BACK_NOTE)
   const matchesIncident = update.status === existing.status && update.startsMs === existing.startsMs
   return {
     incident: existing,
-    lines: hasNote ? [] : [{ kind: 'note', sentence: LOOPED_BACK_NOTE }],
+    lines: hasNote ? [] : [{ kind: 'filed', sentence: LOOPED_BACK_NOTE }],
     events: !matchesIncident ? [] : update.status === 'resolved' ? ['resolved'] : ['firing'],
   }
 }

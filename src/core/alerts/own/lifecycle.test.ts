@@ -170,7 +170,7 @@ describe('flapping', () => {
       expect(back(rig).words).toEqual(['ProxmoxHostDown resolved'])
     }
     expect(away(rig).only.annotations.description).toContain(
-      'It has flapped 3 times within an hour, so it will keep firing until it has been stable for 10 min.',
+      'It has flapped 3 times within an hour, so its all-clear waits until it has been stable for 10 min.',
     )
     expect(back(rig).words).toEqual([])
     rig.pass(8 * MINUTE)

@@ -288,7 +288,7 @@ export function withFlappingNote(
   const { afterEnds, cooldownMs } = getDamping(alert)
   return addRemark(
     toAlertText(text),
-    `It has flapped ${afterEnds} times within an hour, so it will keep firing until it has been stable for ${formatDurationText(cooldownMs)}.`,
+    `It has flapped ${afterEnds} times within an hour, so its all-clear waits until it has been stable for ${formatDurationText(cooldownMs)}.`,
   )
 }
 

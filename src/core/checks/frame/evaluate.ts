@@ -284,6 +284,6 @@ function findingToObservations(
     previousEpisode !== undefined &&
     previousEpisode !== occurrenceId
   return isNewOccurrence
-    ? [{ name, subject, holds: false, sentence: 'This alert is replaced by a newer one.' }, activeObservation]
+    ? [{ name, subject, holds: false, sentence: 'It has happened again since.' }, activeObservation]
     : [activeObservation]
 }

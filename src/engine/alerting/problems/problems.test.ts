@@ -187,6 +187,7 @@ test('a consequence that outlasts its cause becomes a problem of its own', async
     'notice pve2 is back',
     'resolved Guests did not start',
   ])
+  expect(JSON.stringify(bench.channel('mail').acceptedMessages)).not.toContain('part of the problem')
 })
 
 test('a guest that stays down when its host returns after a ring is posted', async () => {

@@ -296,7 +296,7 @@ function detachAlertFromProblem(tx: AlertTransaction, member: LoadedProblemMembe
   const { cause, ending } = record
   const { incident } = member
   addTimelineEntries(tx, incident.id, [
-    { kind: 'note', sentence: `This alert is no longer part of the problem “${cause.title}”.` },
+    { kind: 'filed', sentence: `This alert is no longer part of the problem “${cause.title}”.` },
   ])
   const next = assignIncidentToProblem(tx, incident)
   // An urgent alert has its own notification. If the problem did not end cleanly, its closing summary sends a second
