@@ -187,6 +187,15 @@ test('a consequence that outlasts its cause becomes a problem of its own', async
     'notice pve2 is back',
     'resolved Guests did not start',
   ])
+})
+
+test('the message about a consequence that has outlasted its cause does not say how it was filed', async () => {
+  const bench = await withFailedHost()
+  await bench.submitAlerts(own('PveReplicationFailed', 'Replication has failed', { node: 'pve2' }))
+  await recover(bench)
+  await bench.advance(DEPENDENT_ALERT_GRACE_MS + MINUTE)
+  expect(posts(bench, 'mail')).toContain('Replication has failed')
+  expect(bench.timeline('PveReplicationFailed').join()).toContain('no longer part of the problem')
   expect(JSON.stringify(bench.channel('mail').acceptedMessages)).not.toContain('part of the problem')
 })
 
