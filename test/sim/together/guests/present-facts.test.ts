@@ -72,15 +72,16 @@ test('a flapping alert gives the new name while it waits for its all-clear, and 
   expect(await read('PveApplicationDown')).toEqual(onEachFace(/^(?!.*games).*minecraft \(103\)/s))
 })
 
-test('a guest that takes the ID of a killed one is not said to have been killed', async () => {
+test('a guest that takes the ID of a killed one is not said to have been killed, nor does it lend its lock', async () => {
   const { act, guest, wait, waitFor, findAlert } = await openNight([], { onboot: true, tags: ['no-recover'] })
   act('guest-oom')
   await waitFor('PveGuestOomKilled')
   await wait(6)
   Object.assign(guest, { name: 'games', seed: 'another' })
+  act('guest-lock', { lock: 'snapshot' })
   await wait(15)
   const { summary, description } = findAlert('PveGuestOomKilled').annotations
-  expect([summary, description]).toEqual(onEachFace(/^(?!.*games).*minecraft \(103\)/s).slice(2))
+  expect([summary, description]).toEqual(onEachFace(/^(?!.*(?:games|lock)).*minecraft \(103\)/s).slice(2))
 })
 
 const RESTARTED = [{ ...CHECKED, restart: true }, OTHER_CHECKED]
