@@ -12,6 +12,7 @@ import {
   mergeGuestTexts,
   type SharedText,
 } from '../format.ts'
+import { isOngoing } from '../grouping/members.ts'
 import type { ProblemAlert } from '../types.ts'
 import { truncateLines } from './bullets.ts'
 import { isStandingNotice } from './problem.ts'
@@ -57,16 +58,22 @@ export function wordFinding({ heading, text }: Pick<Description, 'heading' | 'te
 }
 
 /** Gives each piece of advice once. One that is not for all subjects of the message names its own. */
-export function listAdvice({ cause }: Outline, descriptions: readonly Description[]): readonly Words[] {
-  const listSubjects = (some: readonly Description[]) => listSubjectTitles(some.flatMap(({ alerts }) => alerts))
+export function listAdvice({ cause, context }: Outline, descriptions: readonly Description[]): readonly Words[] {
+  const described = descriptions.flatMap(({ alerts }) => alerts)
+  // The list between a guest's description and its advice may name other guests.
+  const listed = context.members
+    .filter((member) => isOngoing(member) && member.alert.guestTitle)
+    .map(({ alert }) => alert)
   // The alerts of a group are alike, so the usual advice of the first is for all of them.
   const isGroup = cause.kind === 'group'
   const texts = descriptions.map(({ text }, index): AlertText => (isGroup && index > 0 ? omitAdvice(text) : text))
   const advised = descriptions.filter((_, index) => texts[index]?.advice)
   return [...Map.groupBy(advised, ({ text }) => formatWords(text.advice ?? '')).values()].map((same) => {
     const { advice = '', keepsAdvice } = same[0]?.text ?? {}
-    const subjects = listSubjects(same)
-    const isForAll = (isGroup && !keepsAdvice) || [0, listSubjects(descriptions).length].includes(subjects.length)
+    const alerts = same.flatMap((each) => each.alerts)
+    const subjects = listSubjectTitles(alerts)
+    const named = listSubjectTitles(listGuestTitles(alerts).length > 0 ? [...described, ...listed] : described)
+    const isForAll = (isGroup && !keepsAdvice) || subjects.length === 0 || subjects.length === named.length
     return isForAll ? advice : words`For ${formatNameList(subjects)}: ${advice}`
   })
 }
