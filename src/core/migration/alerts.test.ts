@@ -53,3 +53,9 @@ test('the sentence of an old alert about an application is taken apart, and its 
     },
   })
 })
+
+test('an old alert about a kill loses its lock, which is looked up now', () => {
+  const kill = 'The OOM killer on pve1 killed db (101) because pve1 ran out of memory.'
+  const sentence = `${kill} The guest is locked (snapshot). It has to be started by hand.`
+  expect(convertAlert('PveGuestOomKilled', 'home/qemu/101', { sentence, facts: {} }).sentence).toBe(kill)
+})

@@ -28,7 +28,9 @@ export function splitFinding(name: string, finding: OldFinding): SplitFinding {
   const { guestTitle: title, whyNoRestart, ...facts } = finding.facts
   const naming = splitTitle(name, title)
   const found = finding.sentence.replace(` ${facts.details}`, '').replace(whyNoRestart ?? '', '')
-  const sentence = markGuest(found, naming.guestTitle)
+  // A kill is not found again, so its old remarks would stay beside the present ones.
+  const [kill] = (name === 'PveGuestOomKilled' && /^.+? (?:ran out of memory|memory limit)\./.exec(found)) || []
+  const sentence = markGuest(kill ?? found, naming.guestTitle)
   return {
     ...finding,
     sentence,
