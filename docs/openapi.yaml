@@ -5542,7 +5542,6 @@ components:
               subject: { type: string, description: "the object that was checked, such as `pve1/tank`; empty if the check applies to the whole cluster or server" }
               sentence: { type: string }
               firstStep: { type: string, description: the recommended first troubleshooting step }
-              firstStepOnPage: { description: "`firstStep` for a reader of the web UI, if that differs", type: string }
               suppressedBy: { description: why the alert for this problem is currently suppressed, type: string }
             required: [ alert, severity, subject, sentence, firstStep ]
           description: the problems that the check found

@@ -34,7 +34,6 @@ export const checkResultSchema = z.object({
         subject: subjectSchema,
         sentence: z.string(),
         firstStep: z.string().describe('the recommended first troubleshooting step'),
-        firstStepOnPage: z.string().optional().describe('`firstStep` for a reader of the web UI, if that differs'),
         suppressedBy: z.string().optional().describe('why the alert for this problem is currently suppressed'),
       }),
     )

@@ -161,7 +161,7 @@ test('a DNS check that fails says why, and is added all the same', async () => {
 test('the link in the message about a missing application leads to "Stop watching", which can be undone', async () => {
   openPorts.delete(2283)
   const page = await visit(`#/alerts/${await waitForAlert('PveApplicationMissing')}`, { ...SCREENS.phone, as: 'admin' })
-  await shows(card(page, 'Problem'), /may be off\. The probes of .* Restart guest Stop watching .*More actions$/)
+  await shows(card(page, 'Problem'), /The probes of .* may be off\. Restart guest Stop watching .*More actions$/)
   await page.getByText('More actions').click()
   await shows(card(page, 'Problem'), /It may be off for\s*an hour\s*a day Acknowledge Silence Ignore/)
   const readNotice = await watchForNotice(page)

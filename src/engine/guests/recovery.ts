@@ -87,7 +87,10 @@ export class GuestRecovery {
   readonly #tracks: GuestTracker
   readonly #applications: ApplicationTracker
   /** The most recently reported reason for not resetting a hung VM, keyed by VM ID. */
-  readonly #reportedReasons = new Map<string, { readonly code: string; readonly reportedAt: Instant }>()
+  readonly #reportedReasons = new Map<
+    string,
+    { readonly code: string; readonly lock?: string; readonly reportedAt: Instant }
+  >()
   /** The IDs of the VMs for which a failed resume has been reported since their last reset. */
   readonly #failedResumes = new Set<string>()
 
@@ -424,10 +427,17 @@ export class GuestRecovery {
   }
 
   #raiseHungAlert(guest: GuestModel, { code, sentence, firstStep, hang }: HangReport, reset?: RecordedReset): void {
-    if (this.#reportedReasons.get(guest.id)?.code === code) return
+    const { lock } = guest
+    const reported = this.#reportedReasons.get(guest.id)
+    if (reported?.code === code && reported.lock === lock) return
     // The alert is open, and `#followOrder` reports what becomes of the order.
     if (this.#tracks.getState(guest.id).record.resetOrderedAt !== undefined) return
-    this.#reportedReasons.set(guest.id, { code, reportedAt: this.#deps.clock.now() })
+    if (reported?.code === code) {
+      // The text names the lock, and the advice how to remove it.
+      this.#reportedReasons.set(guest.id, { ...reported, lock })
+      return this.#setHungAlert(guest.id, true, sentence, { ...this.#getAlertFacts(guest), firstStep })
+    }
+    this.#reportedReasons.set(guest.id, { code, lock, reportedAt: this.#deps.clock.now() })
     const facts =
       reset?.heldBy === 'dry-run' ? { spared: [formatGuestName(guest)], basis: describeResetBasis(reset) } : undefined
     this.#tracks.report(guest, {

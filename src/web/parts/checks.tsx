@@ -67,7 +67,7 @@ function CheckCard({ check }: { check: CheckResult }) {
   const notes = [
     ...findings.map((finding) => ({
       tone: getFindingTone(finding),
-      text: `${finding.sentence} ${finding.suppressedBy ?? finding.firstStepOnPage ?? finding.firstStep}`,
+      text: `${finding.sentence} ${finding.suppressedBy ?? finding.firstStep}`,
     })),
     ...unwatched.map(({ node, what, why }) => ({
       tone: 'unknown' as const,

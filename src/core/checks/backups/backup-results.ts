@@ -381,7 +381,7 @@ const notBackedUpAlert: CheckAlert = {
       if (!unscheduledGuests.includes(guest)) return words`${name} is now exempt from backups.`
       return hasRegularBackups(guest, context)
         ? words`${name} has a recent backup.`
-        : 'This guest is still not backed up. No backup job is enabled, so you will get one alert for all guests instead.'
+        : 'This guest is still not backed up, and neither is any other, because no backup job is enabled.'
     })(subject, context)
   },
 }

@@ -1,7 +1,7 @@
 import { highestSeverity } from '../../alert-catalog/severity.ts'
 import { formatFinding } from '../../alert-catalog/text.ts'
 import type { AlertSeverity } from '../../alert-catalog/types.ts'
-import { formatOnlyForPage, formatWords } from '../../words.ts'
+import { formatWords } from '../../words.ts'
 import { findBlindSpots } from './blind-spots.ts'
 import type { AnyCheck, CheckContext, CheckRow, CheckState } from './check.ts'
 import { asClusterContext } from './context.ts'
@@ -13,7 +13,6 @@ type FindingView = {
   readonly subject: string
   readonly sentence: string
   readonly firstStep: string
-  readonly firstStepOnPage?: string
   readonly suppressedBy?: string
 }
 
@@ -35,7 +34,6 @@ export function buildCheckResult({ kind, context, alerts }: SourceCheckResults, 
             ...{ alert, subject, suppressedBy, severity: definition.severity },
             sentence: formatFinding({ ...finding, present }),
             firstStep: formatWords(advice),
-            firstStepOnPage: formatOnlyForPage(advice),
           }
         },
       )

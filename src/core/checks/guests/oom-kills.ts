@@ -123,13 +123,15 @@ function describeLimit(limit: OomKill['limit'], { vmid }: GuestModel, node: stri
 
 const START_BY_HAND = action({ order: 'start', text: 'It has to be started by hand', lead: 'To start it, press' })
 
-function describeRestart(id: string, { evidence, model }: ClusterContext): Present | undefined {
+function describeRestart(id: string, context: ClusterContext): Present | undefined {
+  const { evidence, model, now } = context
   const guest = findGuestById(model, id)
   if (guest === undefined || isManagedByHa(guest)) return undefined
   if (evidence.predictRepair?.(guest, 'oom').kind === 'expected')
     return { remarks: 'The watchdog restarts it if that is safe, and reports it if it stays down.' }
-  // The alert outlasts the guest's next start.
-  if (guest.running && guest.row.uptimeS < RECOVERED_AFTER_S) return undefined
+  // The alert outlasts the guest's next start. Just after the kill, its row still has the uptime of the former run.
+  const sinceKillMs = now.wallMs - (findLastKillMs(context, id) ?? 0)
+  if (guest.running && guest.row.uptimeS * 1000 < sinceKillMs) return undefined
   return { remarks: joinWords([describeLeftoverLock(guest, model).trim(), words`${START_BY_HAND}.`]) }
 }
 

@@ -135,3 +135,34 @@ test.each([
   await wait(0.7)
   expect(findAlert(name).annotations.description).not.toContain('lock')
 })
+
+test('the advice for a hung VM stops unlocking it once its lock is gone', async () => {
+  const { act, wait, waitFor, findAlert } = await openNight([], { tags: ['no-recover'] })
+  act('guest-lock', { lock: 'snapshot' })
+  act('guest-hang')
+  await waitFor('ProxmoxGuestHung')
+  expect(findAlert('ProxmoxGuestHung').annotations.description).toContain('qm unlock 103 && qm reset 103')
+  act('guest-unlock')
+  await wait(2)
+  expect(findAlert('ProxmoxGuestHung').annotations.description).toContain('run `qm reset 103`')
+})
+
+test('a killed guest that runs again does not have to be started, however long its flapping alert lasts', async () => {
+  const { act, wait, findAlert } = await openNight([], { onboot: true, tags: ['no-recover'] })
+  for (let kills = 0; kills < 4; kills += 1) {
+    act('guest-oom')
+    await wait(2)
+    expect(findAlert('PveGuestOomKilled').annotations.description).toContain('has to be started by hand')
+    act('guest-start')
+    await wait(13)
+  }
+  expect(findAlert('PveGuestOomKilled').annotations.description).not.toContain('by hand')
+})
+
+test('the advice for one of two hung VMs says which it is for', async () => {
+  const { act, wait, guestPosts } = await openNight([])
+  act('guest-hang')
+  act('guest-hang', { guest: 'postgres' })
+  await wait(12)
+  expect(guestPosts().at(-1)).toMatch(/For (?:minecraft|postgres) \((10[13])\): [^\n]*qm reset \1/)
+})
