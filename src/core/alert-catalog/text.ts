@@ -8,7 +8,8 @@ export type AlertText = {
   readonly sharedFinding?: Words
   /** The technical part of the finding, which a long message leaves out. */
   readonly details?: Words
-  /** What the watchdog is doing about it, or why it does nothing. */
+  /** What the watchdog is doing about it now, or why it does nothing. A later look replaces this. */
+  readonly present?: Words
   readonly remarks?: Words
   /** What the owner can do. */
   readonly advice?: Words
@@ -36,13 +37,13 @@ export function toFindingText({ sentence, facts }: Found): AlertText {
 
 export function withPresent(text: AlertText, present: Present | undefined): AlertText {
   if (present === undefined) return text
-  return { ...text, remarks: joinWords([present.remarks, text.remarks]), ...toOwnAdvice(present.firstStep) }
+  return { ...text, present: present.remarks, ...toOwnAdvice(present.firstStep) }
 }
 
 /** Says what was seen, then what is being done, and then what the owner can do. */
 export function joinAlertText(text: Words | AlertText): Words {
-  const { finding, remarks, advice, details } = toAlertText(text)
-  return withoutMarks(joinWords([finding, details, remarks, advice]))
+  const { finding, details, present, remarks, advice } = toAlertText(text)
+  return withoutMarks(joinWords([finding, details, present, remarks, advice]))
 }
 
 export const formatAlertText = (text: Words | AlertText, face?: Face) => formatWords(joinAlertText(text), face)
@@ -53,11 +54,12 @@ export function formatFinding(found: Found & { readonly present?: Present }): st
 }
 
 export function mapAlertText(text: AlertText, reword: (part: Words) => Words): AlertText {
-  const { finding, sharedFinding, remarks, advice, details } = text
+  const { finding, sharedFinding, details, present, remarks, advice } = text
   return {
     ...text,
     finding: reword(finding),
     sharedFinding: sharedFinding && reword(sharedFinding),
+    present: present && reword(present),
     remarks: remarks && reword(remarks),
     advice: advice && reword(advice),
     details: details && reword(details),

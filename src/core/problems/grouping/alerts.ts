@@ -191,7 +191,7 @@ function describeLatestStop(alert: ProblemAlert, site: ProblemContext | undefine
     ...alert,
     text: {
       finding: describeStoppedGuest(guest, context),
-      remarks: alert.text.remarks,
+      present: alert.text.present,
       advice,
       keepsAdvice: advice === ownAdvice,
     },
