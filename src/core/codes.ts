@@ -93,6 +93,7 @@ export const EVENT_CODES = {
     'warning',
     'The container image check is incomplete: a source of image references could not be read, or a registry did not respond.',
   ],
+  'alert-order': ['info', 'An operator has acknowledged, silenced, ignored or resent alerts, or has undone that.'],
   'ignore-rule-changed': [
     'info',
     'An ignore rule ended or moved, because what it was about has gone or has a new name.',

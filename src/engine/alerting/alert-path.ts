@@ -407,6 +407,7 @@ export class AlertPath implements Alerting {
         transactions: this.#transactions,
         setup: this.#setup,
         observe: this.#healthReporter.observe,
+        recordOrder: (sentence) => this.#deps.onOrder?.(sentence),
       },
       filter,
       by,
@@ -495,6 +496,7 @@ export class AlertPath implements Alerting {
         this.#mutingSweep.schedule(offset)
         this.#dispatcher.wake()
       },
+      recordOrder: (sentence) => this.#deps.onOrder?.(sentence),
       onDrillAlertReceived: (update: AlertUpdate) => this.#testMessageSender.handleDrillAlert(update),
     }
   }

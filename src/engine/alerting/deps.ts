@@ -75,6 +75,8 @@ export type AlertPathDeps = {
   readonly lacksAddress?: (channel: string) => boolean
   /** Is called when a channel has accepted a test ring. */
   readonly onTestRing?: (channel: string) => void
+  /** Is called with a sentence for the event history when an operator's order has been committed. */
+  readonly onOrder?: (sentence: string) => void
   readonly onObservation: (observation: AlertingObservation) => void
   readonly log: (level: LogLevel, sentence: string) => void
 }

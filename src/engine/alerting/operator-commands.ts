@@ -7,7 +7,7 @@ import { buildIgnoreRule, describeIgnoreRule, listChangedRules } from '../../cor
 import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { describeMatchingAlerts, isIgnoreRule } from '../../core/alerts/routing/muting.ts'
 import type { SubjectChange } from '../../core/cluster/identities.ts'
-import { formatDurationText } from '../../core/format.ts'
+import { formatCount, formatDurationText } from '../../core/format.ts'
 import { failure } from '../../core/result.ts'
 import type { Risk } from '../../core/risk-catalog/risk.ts'
 import { buildAcceptance } from '../../core/risks/acceptance.ts'
@@ -23,32 +23,51 @@ import { type AlertTransaction, addTimelineEntries, type TransactionRunner } fro
 // This file implements the operator commands that acknowledge alerts, silence or ignore them and resend undelivered messages.
 // Each command responds after its transaction has been committed.
 
+type OrderResponse = AlertingResponse & { readonly id?: number }
+
+/** `deed` says what an order has changed, after the name of whoever gave it. It is undefined if nothing has changed. */
+type OrderOutcome = OrderResponse & { readonly deed?: string }
+
+/** Runs an order, and leaves an event that names who gave it once its change has been committed. */
+function runOrder(tx: AlertTransaction, by: string, comment: string, carryOut: () => OrderOutcome): OrderResponse {
+  const { deed, ...response } = carryOut()
+  if (deed !== undefined) {
+    const sentence = `${by} ${deed}${comment === '' ? '.' : `: ${comment}`}`
+    tx.afterCommit(() => tx.effects.recordOrder(sentence))
+  }
+  return response
+}
+
 /** Acknowledges an alert, which stops any escalation that waits for an acknowledgement. */
 export function executeAcknowledge(tx: AlertTransaction, id: number, by: string, comment: string): AlertingResponse {
-  const [incident] = tx.rows.incidents([id])
-  if (incident === undefined) return failure('unknown-alert', `There is no alert ${id}.`)
-  const summary = getAlertSummary(incident)
-  if (incident.status !== 'firing') return failure('not-firing', `The alert is not firing: ${summary}.`)
-  if (incident.acknowledged !== undefined) {
-    return successResponse(
-      'already-acknowledged',
-      `${incident.acknowledged.by} has already acknowledged this alert: ${summary}.`,
-    )
-  }
-  for (const target of [incident, ...listSiblingIncidents(tx, incident)])
-    writeIncidentChange(tx, acknowledgeIncident(target, by, comment, tx.nowMs))
-  for (const relatedId of listRelatedIncidentIds(tx, incident)) reviewIncidentNotifications(tx, relatedId)
-  return successResponse('acknowledged', `Acknowledged: ${summary}.`)
+  return runOrder(tx, by, comment, () => {
+    const [incident] = tx.rows.incidents([id])
+    if (incident === undefined) return failure('unknown-alert', `There is no alert ${id}.`)
+    const summary = getAlertSummary(incident)
+    if (incident.status !== 'firing') return failure('not-firing', `The alert is not firing: ${summary}.`)
+    if (incident.acknowledged !== undefined) {
+      return successResponse(
+        'already-acknowledged',
+        `${incident.acknowledged.by} has already acknowledged this alert: ${summary}.`,
+      )
+    }
+    for (const target of [incident, ...listSiblingIncidents(tx, incident)])
+      writeIncidentChange(tx, acknowledgeIncident(target, by, comment, tx.nowMs))
+    for (const relatedId of listRelatedIncidentIds(tx, incident)) reviewIncidentNotifications(tx, relatedId)
+    return { ...successResponse('acknowledged', `Acknowledged: ${summary}.`), deed: `acknowledged “${summary}”` }
+  })
 }
 
 const MAX_SILENCE_MS = 366 * DAY_MS
 const MAX_MATCHERS = 50
 const MAX_EXAMINED_ALERTS = 1_000
 
-type SilenceResult = AlertingResponse & { readonly id?: number }
-
 /** Creates a silence. Matching alerts are still recorded, but no notifications are sent. */
-export function executeSilence(tx: AlertTransaction, { matchers, forMs, by, comment }: SilenceRequest): SilenceResult {
+export function executeSilence(tx: AlertTransaction, request: SilenceRequest): OrderResponse {
+  return runOrder(tx, request.by, request.comment, () => createSilence(tx, request))
+}
+
+function createSilence(tx: AlertTransaction, { matchers, forMs, by, comment }: SilenceRequest): OrderOutcome {
   if (matchers.length === 0)
     return failure(
       'invalid-matcher',
@@ -80,17 +99,24 @@ export function executeSilence(tx: AlertTransaction, { matchers, forMs, by, comm
   return {
     ...successResponse('silenced', `${subject} for ${formatDurationText(forMs)} (silence ${id}). ${matching}`),
     id,
+    deed: `${muted === undefined ? `silenced alerts that match ${matchers.join(' and ')}` : `muted guest ${muted.vmid}`} for ${formatDurationText(forMs)}`,
   }
 }
 
 /** Ignores an alert for its guest, disk or other subject until the rule is removed. The alert need not be firing. */
-export function executeIgnore(tx: AlertTransaction, alertId: number, by: string, comment: string): SilenceResult {
-  const { rows, nowMs, effects } = tx
-  const built = buildIgnoreRule(rows.incidents([alertId])[0], rows.silences(nowMs))
-  if (!built.ok) return built
-  const { id } = rows.insertSilence({ ...built.rule, startsMs: nowMs, by, comment })
-  tx.afterCommit(() => effects.reevaluateMuting('firing'))
-  return { ...successResponse('ignored', `${describeIgnoreRule(built.rule)} is now ignored.`), id }
+export function executeIgnore(tx: AlertTransaction, alertId: number, by: string, comment: string): OrderResponse {
+  return runOrder(tx, by, comment, () => {
+    const { rows, nowMs, effects } = tx
+    const built = buildIgnoreRule(rows.incidents([alertId])[0], rows.silences(nowMs))
+    if (!built.ok) return built
+    const { id } = rows.insertSilence({ ...built.rule, startsMs: nowMs, by, comment })
+    tx.afterCommit(() => effects.reevaluateMuting('firing'))
+    return {
+      ...successResponse('ignored', `${describeIgnoreRule(built.rule)} is now ignored.`),
+      id,
+      deed: `ignored ${describeIgnoreRule(built.rule)}`,
+    }
+  })
 }
 
 /** Accepts the risk with this ID among `risks`, and ignores the alerts that report it. */
@@ -100,13 +126,19 @@ export function executeAccept(
   risks: readonly Risk[],
   by: string,
   comment: string,
-): SilenceResult {
-  const { rows, nowMs, effects } = tx
-  const built = buildAcceptance(riskId, risks, rows.silences(nowMs))
-  if (!built.ok) return built
-  const { id } = rows.insertSilence({ ...built.rule, startsMs: nowMs, by, comment })
-  tx.afterCommit(() => effects.reevaluateMuting('firing'))
-  return { ...successResponse('ignored', `${describeIgnoreRule(built.rule)} is now accepted.`), id }
+): OrderResponse {
+  return runOrder(tx, by, comment, () => {
+    const { rows, nowMs, effects } = tx
+    const built = buildAcceptance(riskId, risks, rows.silences(nowMs))
+    if (!built.ok) return built
+    const { id } = rows.insertSilence({ ...built.rule, startsMs: nowMs, by, comment })
+    tx.afterCommit(() => effects.reevaluateMuting('firing'))
+    return {
+      ...successResponse('ignored', `${describeIgnoreRule(built.rule)} is now accepted.`),
+      id,
+      deed: `accepted the risk ${riskId}`,
+    }
+  })
 }
 
 /** Ends or moves the ignore rules whose subjects have gone or have new labels. Returns a sentence for each. */
@@ -121,16 +153,25 @@ export function executeSubjectChanges(tx: AlertTransaction, changes: readonly Su
 
 /** Ends a silence early. Notifications are then sent for any alerts that it muted and that are still firing. */
 export function executeUnsilence(tx: AlertTransaction, id: number, by: string): AlertingResponse {
-  const { rows, nowMs, effects } = tx
-  const found = rows.silences(nowMs).find((candidate) => candidate.id === id && candidate.endsMs > nowMs)
-  if (found === undefined) return failure('unknown-silence', `There is no silence ${id}, or it has expired.`)
-  rows.updateSilence({ ...found, endsMs: nowMs })
-  tx.afterCommit(() => effects.reevaluateMuting('muted'))
-  if (isIgnoreRule(found)) return successResponse('silence-ended', `${describeIgnoreRule(found)} is no longer ignored.`)
-  return successResponse(
-    'silence-ended',
-    `${by} ended silence ${id}. Notifications will be sent for any silenced alerts that are still firing.`,
-  )
+  return runOrder(tx, by, '', () => {
+    const { rows, nowMs, effects } = tx
+    const found = rows.silences(nowMs).find((candidate) => candidate.id === id && candidate.endsMs > nowMs)
+    if (found === undefined) return failure('unknown-silence', `There is no silence ${id}, or it has expired.`)
+    rows.updateSilence({ ...found, endsMs: nowMs })
+    tx.afterCommit(() => effects.reevaluateMuting('muted'))
+    if (isIgnoreRule(found))
+      return {
+        ...successResponse('silence-ended', `${describeIgnoreRule(found)} is no longer ignored.`),
+        deed: `stopped ignoring ${describeIgnoreRule(found)}`,
+      }
+    return {
+      ...successResponse(
+        'silence-ended',
+        `${by} ended silence ${id}. Notifications will be sent for any silenced alerts that are still firing.`,
+      ),
+      deed: `ended silence ${id}`,
+    }
+  })
 }
 
 const MAX_DEAD_LETTERS_PER_REPLAY = 10_000
@@ -141,6 +182,7 @@ type ReplayDeps = {
   readonly transactions: TransactionRunner
   readonly setup: AlertingSetup
   readonly observe: (observation: AlertingObservation) => void
+  readonly recordOrder: (sentence: string) => void
 }
 
 /** Resends undelivered messages (dead letters). `filter` can restrict them to the given IDs or to one channel. */
@@ -159,6 +201,7 @@ export function executeReplay(
   reportClearedDeadLetters(deps)
   if (replayed === 0)
     return failure('nothing-to-replay', 'No matching undelivered messages were found for any configured channel.')
+  deps.recordOrder(`${by} sent ${formatCount(replayed, 'undelivered message')} again.`)
   const limitNote =
     replayed < MAX_DEAD_LETTERS_PER_REPLAY
       ? ''

@@ -33,6 +33,8 @@ export type AfterCommitEffects = {
   readonly observe: (observation: AlertingObservation) => void
   /** Requests a re-evaluation of silences and inhibitions, for the muted incidents or for all firing ones. */
   readonly reevaluateMuting: (at: 'muted' | 'firing') => void
+  /** Leaves an event about an operator's order. */
+  readonly recordOrder: (sentence: string) => void
   readonly onDrillAlertReceived: (update: AlertUpdate) => void
 }
 
