@@ -220,7 +220,7 @@ paths:
                         alerts:
                           type: array
                           items: { type: integer }
-                          description: the IDs of the related alerts; acknowledging the first one acknowledges the whole problem
+                          description: the IDs of the related alerts; acknowledging one of them acknowledges the whole problem
                         acknowledgedBy: { type: string }
                         silenced: { type: boolean, description: whether all of the problem’s alerts are silenced }
                         runbook: { description: the anchor of the runbook section for this problem, type: string }
@@ -830,7 +830,7 @@ paths:
                         alerts:
                           type: array
                           items: { type: integer }
-                          description: the IDs of the related alerts; acknowledging the first one acknowledges the whole problem
+                          description: the IDs of the related alerts; acknowledging one of them acknowledges the whole problem
                         acknowledgedBy: { type: string }
                         silenced: { type: boolean, description: whether all of the problem’s alerts are silenced }
                         runbook: { description: the anchor of the runbook section for this problem, type: string }
@@ -1095,7 +1095,7 @@ paths:
       tags: [ alerts ]
       operationId: acknowledge
       description: |-
-        Acknowledges an alert, which stops reminders and escalation.
+        Acknowledges an alert and the others of its problem, which stops reminders and escalation.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -1114,6 +1114,55 @@ paths:
               properties:
                 by: { type: string, pattern: "^[\\w.:@-]{1,64}$" }
                 comment: { default: "", type: string, maxLength: 500, pattern: "^\\P{Cc}*$" }
+              required: [ by ]
+              additionalProperties: false
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                required: [ ok, code, sentence ]
+        "409":
+          description: The request was refused. The `ok` field in the response is false.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                required: [ ok, code, sentence ]
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/alerts/{id}/unack:
+    post:
+      tags: [ alerts ]
+      operationId: unacknowledge
+      description: |-
+        Takes back the acknowledgement of an alert and the others of its problem, so that reminders come again.
+
+        On the HTTP port, the caller must have the operator role.
+      security:
+        - token: [ operator ]
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema: { type: integer }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                by: { type: string, pattern: "^[\\w.:@-]{1,64}$" }
               required: [ by ]
               additionalProperties: false
       responses:

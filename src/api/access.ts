@@ -45,6 +45,7 @@ export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = 
   upsCommands: { requiredAccess: 'viewer' },
   orders: { requiredAccess: 'operator' },
   acknowledge: { requiredAccess: 'operator' },
+  unacknowledge: { requiredAccess: 'operator' },
   silence: { requiredAccess: 'operator' },
   ignore: { requiredAccess: 'operator' },
   endSilence: { requiredAccess: 'operator' },

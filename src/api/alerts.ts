@@ -172,6 +172,8 @@ export type AlertReport = z.infer<typeof alertReportSchema>
 
 export const acknowledgeRequest = z.strictObject({ by: callerNameSchema, comment: commentSchema })
 
+export const unacknowledgeRequest = z.strictObject({ by: callerNameSchema })
+
 /** The response to a request that changes an alert, a silence or a delivery. */
 export const alertChangeResponse = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
 
@@ -392,8 +394,18 @@ export const ALERT_ROUTES = {
     method: 'POST',
     path: '/api/v1/alerts/:id/ack',
     on: 'socket',
-    description: 'Acknowledges an alert, which stops reminders and escalation.',
+    description: 'Acknowledges an alert and the others of its problem, which stops reminders and escalation.',
     body: acknowledgeRequest,
+    response: alertChangeResponse,
+    refusalStatus: 409,
+  },
+  unacknowledge: {
+    method: 'POST',
+    path: '/api/v1/alerts/:id/unack',
+    on: 'socket',
+    description:
+      'Takes back the acknowledgement of an alert and the others of its problem, so that reminders come again.',
+    body: unacknowledgeRequest,
     response: alertChangeResponse,
     refusalStatus: 409,
   },

@@ -634,6 +634,7 @@ export type Action =
     }
   /** Ignores an alert for the subject `name`, or accepts a risk. */
   | { readonly order: 'ignore'; readonly id: number | string; readonly name?: string; readonly comment?: string }
+  | { readonly order: 'unacknowledge'; readonly id: number }
   | { readonly order: 'end-silence' | 'unignore' | 'unmute'; readonly id: number }
   | { readonly order: 'drill'; readonly channel?: string }
   | (NodeSelector & {

@@ -48,7 +48,7 @@ export const problemSchema = z.object({
   storage: z.string().optional(),
   alerts: z
     .array(z.int())
-    .describe('the IDs of the related alerts; acknowledging the first one acknowledges the whole problem'),
+    .describe('the IDs of the related alerts; acknowledging one of them acknowledges the whole problem'),
   acknowledgedBy: z.string().optional(),
   silenced: z.boolean().describe('whether all of the problem’s alerts are silenced'),
   runbook: z.string().optional().describe('the anchor of the runbook section for this problem'),

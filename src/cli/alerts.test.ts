@@ -76,6 +76,10 @@ describe('alerts', () => {
       ['silence', { by: 'cli:anna', matchers: ['host=nas', 'guest=~"10.*"'], forMs: 7_200_000, comment: 'new disks' }],
     ],
     [
+      ['unack', '11'],
+      ['unacknowledge', 11, 'cli:anna'],
+    ],
+    [
       ['unsilence', '3'],
       ['endSilence', 3, 'cli:anna'],
     ],

@@ -84,6 +84,12 @@ export async function acknowledgeAlert(
   )
 }
 
+export async function unacknowledgeAlert(cli: Cli, id: number): Promise<ExitStatus> {
+  const found = await resolveClient(cli)
+  if (!found.ok) return fail(cli, found)
+  return printActionResult(cli, await found.client.call('unacknowledge', { id, body: { by: requesterName(cli.env) } }))
+}
+
 export async function createSilence(
   cli: Cli,
   texts: readonly string[],

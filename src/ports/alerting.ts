@@ -140,7 +140,10 @@ export interface Alerting {
   ): { readonly records: readonly ProblemRecord[]; readonly incidents: readonly Incident[] } | undefined
   getIncident(id: number): IncidentDetail | undefined
   deliveries(query: DeliveryQuery): readonly Delivery[]
+  /** Lists the alerts that `acknowledge` and `unacknowledge` reach, beginning with `id`. It is empty if that is unknown. */
+  listReach(id: number): readonly Incident[]
   acknowledge(id: number, by: string, comment: string): AlertingResponse
+  unacknowledge(id: number, by: string): AlertingResponse
   silences(): readonly Silence[]
   /** Reports whether the routes lead such an alert to a channel. */
   hasChannelFor?(alert: Pick<Incident, 'labels' | 'severity'>): boolean

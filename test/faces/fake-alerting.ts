@@ -82,6 +82,15 @@ export class FakeAlerting implements Alerting {
     return this.answer
   }
 
+  unacknowledge(id: number, by: string): AlertingResponse {
+    this.asked.push(['unacknowledge', id, by])
+    return this.answer
+  }
+
+  listReach(id: number): readonly Incident[] {
+    return this.incidents.filter((each) => each.id === id)
+  }
+
   silences(): readonly Silence[] {
     return this.silenced
   }

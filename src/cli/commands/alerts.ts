@@ -55,12 +55,20 @@ function addListCommands(cli: Cli, alerts: Command): void {
 function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
   alerts
     .command('ack')
-    .description('acknowledge an alert: stops reminders and escalation')
+    .description('acknowledge an alert and the others of its problem: stops reminders and escalation')
     .argument('<id>', 'the ID of the alert', parseId)
     .option('--comment <text>', 'a note shown with the alert')
     .action(async (id: number, options) => {
       const { acknowledgeAlert } = await import('../alerts.ts')
       cli.setExitStatus(await acknowledgeAlert(cli, id, options))
+    })
+  alerts
+    .command('unack')
+    .description('take back an acknowledgement: reminders come again')
+    .argument('<id>', 'the ID of the alert', parseId)
+    .action(async (id: number) => {
+      const { unacknowledgeAlert } = await import('../alerts.ts')
+      cli.setExitStatus(await unacknowledgeAlert(cli, id))
     })
   alerts
     .command('silence')

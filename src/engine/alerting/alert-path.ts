@@ -39,10 +39,12 @@ import {
   executeReplay,
   executeSilence,
   executeSubjectChanges,
+  executeUnacknowledge,
   executeUnsilence,
   unwrapCommandResult,
 } from './operator-commands.ts'
 import { readDownList } from './problems/down-list.ts'
+import { listReach } from './problems/reach.ts'
 import { readIncidentProblems, readProblemsSince, readRecords, recallOpenProblems } from './problems/records.ts'
 import { AlertHealthReporter, UplinkMonitor } from './proof/channel-health.ts'
 import { DrillRunner, TestMessageSender } from './proof/drills.ts'
@@ -358,6 +360,15 @@ export class AlertPath implements Alerting {
 
   acknowledge(id: number, by: string, comment: string): AlertingResponse {
     return unwrapCommandResult(this.#transactions.run((tx) => executeAcknowledge(tx, id, by, comment)))
+  }
+
+  unacknowledge(id: number, by: string): AlertingResponse {
+    return unwrapCommandResult(this.#transactions.run((tx) => executeUnacknowledge(tx, id, by)))
+  }
+
+  listReach(id: number): readonly Incident[] {
+    const result = this.#transactions.run((tx) => tx.rows.incidents([id]).flatMap((named) => listReach(tx, named)))
+    return result.ok ? result.value : []
   }
 
   hasChannelFor(alert: Pick<Incident, 'labels' | 'severity'>): boolean {

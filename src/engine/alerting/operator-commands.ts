@@ -1,14 +1,15 @@
-import type { Delivery } from '../../core/alert-catalog/types.ts'
+import type { Delivery, Incident } from '../../core/alert-catalog/types.ts'
 import { listIncidentIds } from '../../core/alerts/delivery/events.ts'
 import { withoutProgress } from '../../core/alerts/delivery/outcome.ts'
-import { acknowledgeIncident, getAlertSummary } from '../../core/alerts/incidents/incident.ts'
+import { acknowledgeIncident, getAlertSummary, withdrawAcknowledgement } from '../../core/alerts/incidents/incident.ts'
+import { cancelsRestart, quoteAlerts } from '../../core/alerts/incidents/reach.ts'
 import { findMutedGuest } from '../../core/alerts/routing/guest-mute.ts'
 import { buildIgnoreRule, describeIgnoreRule, listChangedRules } from '../../core/alerts/routing/ignoring.ts'
 import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { describeMatchingAlerts, isIgnoreRule } from '../../core/alerts/routing/muting.ts'
 import type { SubjectChange } from '../../core/cluster/identities.ts'
 import { formatCount, formatDurationText } from '../../core/format.ts'
-import { failure } from '../../core/result.ts'
+import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 import type { Risk } from '../../core/risk-catalog/risk.ts'
 import { buildAcceptance } from '../../core/risks/acceptance.ts'
 import { DAY_MS } from '../../core/time.ts'
@@ -17,7 +18,8 @@ import type { AlertingResponse, SilenceRequest } from '../../ports/alerting.ts'
 import type { AlertingObservation, AlertingSetup } from './deps.ts'
 import { reviewIncidentNotifications } from './grouping/notifications.ts'
 import { writeIncidentChange } from './intake/incidents.ts'
-import { listRelatedIncidentIds, listSiblingIncidents } from './problems/records.ts'
+import { listReach } from './problems/reach.ts'
+import { listRelatedIncidentIds } from './problems/records.ts'
 import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from './transaction-runner.ts'
 
 // This file implements the operator commands that acknowledge alerts, silence or ignore them and resend undelivered messages.
@@ -38,24 +40,67 @@ function runOrder(tx: AlertTransaction, by: string, comment: string, carryOut: (
   return response
 }
 
-/** Acknowledges an alert, which stops any escalation that waits for an acknowledgement. */
+/** Acknowledges the problem of an alert, which stops its reminders and any escalation that waits for that. */
 export function executeAcknowledge(tx: AlertTransaction, id: number, by: string, comment: string): AlertingResponse {
+  const found = findFiringAlert(tx, id)
+  return found.ok ? acknowledgeReach(tx, listReach(tx, found.incident), by, comment) : found
+}
+
+/** Acknowledges those alerts of a list from `problems/reach.ts` that are not acknowledged yet. */
+export function acknowledgeReach(
+  tx: AlertTransaction,
+  reach: readonly Incident[],
+  by: string,
+  comment: string,
+): AlertingResponse {
   return runOrder(tx, by, comment, () => {
-    const [incident] = tx.rows.incidents([id])
-    if (incident === undefined) return failure('unknown-alert', `There is no alert ${id}.`)
-    const summary = getAlertSummary(incident)
-    if (incident.status !== 'firing') return failure('not-firing', `The alert is not firing: ${summary}.`)
-    if (incident.acknowledged !== undefined) {
+    const targets = reach.filter(({ acknowledged }) => acknowledged === undefined)
+    if (targets.length === 0)
       return successResponse(
         'already-acknowledged',
-        `${incident.acknowledged.by} has already acknowledged this alert: ${summary}.`,
+        `${reach[0]?.acknowledged?.by} has already acknowledged ${quoteAlerts(reach)}.`,
       )
-    }
-    for (const target of [incident, ...listSiblingIncidents(tx, incident)])
-      writeIncidentChange(tx, acknowledgeIncident(target, by, comment, tx.nowMs))
-    for (const relatedId of listRelatedIncidentIds(tx, incident)) reviewIncidentNotifications(tx, relatedId)
-    return { ...successResponse('acknowledged', `Acknowledged: ${summary}.`), deed: `acknowledged “${summary}”` }
+    const state = tx.setup.site?.().state
+    const isCancellation = targets.some((target) => state !== undefined && cancelsRestart(state, target))
+    const stored = readStored(tx, targets)
+    for (const target of stored) writeIncidentChange(tx, acknowledgeIncident(target, by, comment, tx.nowMs))
+    for (const id of new Set(stored.flatMap((target) => listRelatedIncidentIds(tx, target))))
+      reviewIncidentNotifications(tx, id)
+    const names = quoteAlerts(targets)
+    const restart = isCancellation ? ' The announced restart has been cancelled.' : ''
+    return { ...successResponse('acknowledged', `Acknowledged ${names}.${restart}`), deed: `acknowledged ${names}` }
   })
+}
+
+/** Takes back the acknowledgement of an alert's problem, so that its reminders come as usual. */
+export function executeUnacknowledge(tx: AlertTransaction, id: number, by: string): AlertingResponse {
+  return runOrder(tx, by, '', () => {
+    const found = findFiringAlert(tx, id)
+    if (!found.ok) return found
+    const targets = listReach(tx, found.incident).filter(({ acknowledged }) => acknowledged !== undefined)
+    if (targets.length === 0)
+      return failure('not-acknowledged', `${quoteAlerts([found.incident])} is not acknowledged.`)
+    const sentence = `${by} took back the acknowledgement.`
+    for (const target of readStored(tx, targets))
+      writeIncidentChange(tx, withdrawAcknowledgement(target, sentence, tx.setup.policy.remindEveryMs, tx.nowMs))
+    const names = quoteAlerts(targets)
+    return {
+      ...successResponse('unacknowledged', `Reminders will come again for ${names}.`),
+      deed: `took back the acknowledgement of ${names}`,
+    }
+  })
+}
+
+function findFiringAlert(tx: AlertTransaction, id: number): Result<{ incident: Incident }, CodedFailure> {
+  const [incident] = tx.rows.incidents([id])
+  if (incident === undefined) return failure('unknown-alert', `There is no alert ${id}.`)
+  if (incident.status === 'firing') return { ok: true, incident }
+  return failure('not-firing', `The alert is not firing: ${getAlertSummary(incident)}.`)
+}
+
+/** The titles in a reach are worded for a reader, and must not be stored. */
+function readStored(tx: AlertTransaction, reach: readonly Incident[]): readonly Incident[] {
+  return tx.rows.incidents(reach.map(({ id }) => id))
 }
 
 const MAX_SILENCE_MS = 366 * DAY_MS

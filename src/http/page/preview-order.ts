@@ -209,3 +209,7 @@ function previewSwitch(
     ],
   }
 }
+
+export function refusedPreview(code: string, sentence: string): PreviewDetails {
+  return { will: [], refused: { code, sentence } }
+}

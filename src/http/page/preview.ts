@@ -1,6 +1,13 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
-import { acknowledgeRequest, drillRequest, endSilenceRequest, MAX_ALERTS, silenceRequest } from '../../api/alerts.ts'
+import {
+  acknowledgeRequest,
+  drillRequest,
+  endSilenceRequest,
+  MAX_ALERTS,
+  silenceRequest,
+  unacknowledgeRequest,
+} from '../../api/alerts.ts'
 import { applicationChoiceRequest, restartConsentRequest } from '../../api/applications.ts'
 import { armRequest, disarmRequest } from '../../api/audit.ts'
 import { guestOrderRequest } from '../../api/guest-orders.ts'
@@ -13,7 +20,6 @@ import { drainRequest, UPDATE_REQUEST_SCHEMAS } from '../../api/updates.ts'
 import { forcedShutdownRequest } from '../../api/ups.ts'
 import { singleLineString } from '../../api/values.ts'
 import { isAlert } from '../../core/alert-catalog/names.ts'
-import { getAlertSummary } from '../../core/alerts/incidents/incident.ts'
 import { buildIgnoreRule, describeIgnoreRule } from '../../core/alerts/routing/ignoring.ts'
 import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { describeMatchingAlerts, isIgnoreRule } from '../../core/alerts/routing/muting.ts'
@@ -28,15 +34,11 @@ import { configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { DisarmRequest, NodeSelector } from '../../ports/node-watchdog.ts'
 import { type InputValidationResult, validateInput } from '../responses.ts'
-import {
-  previewApplicationChoice,
-  previewRestart,
-  previewRestartCancellation,
-  previewRestartConsents,
-} from './applications.ts'
+import { previewAcknowledge, previewUnacknowledge } from './acknowledging.ts'
+import { previewApplicationChoice, previewRestart, previewRestartConsents } from './applications.ts'
 import { describeMutedGuest, previewMute } from './guest-muting.ts'
 import { findGuests, previewGuestAction, previewReset } from './guests.ts'
-import { type PreviewDetails, previewOrder } from './preview-order.ts'
+import { type PreviewDetails, previewOrder, refusedPreview } from './preview-order.ts'
 import { previewUpdate } from './updates.ts'
 
 const rowIdSchema = z.int().min(1)
@@ -62,6 +64,7 @@ const actionSchema = z.discriminatedUnion('order', [
   guestOrderRequest.extend({ order: z.literal('restart-guest'), name: z.string().optional() }),
   acknowledgeRequest.extend({ order: z.literal('acknowledge'), id: rowIdSchema }),
   acknowledgeRequest.extend({ order: z.literal('cancel-restart'), id: rowIdSchema, name: z.string().optional() }),
+  unacknowledgeRequest.extend({ order: z.literal('unacknowledge'), id: rowIdSchema }),
   applicationChoiceRequest.extend({ order: z.literal('choose-application'), name: z.string().optional() }),
   z.strictObject({ order: z.literal('confirm-applications'), by: callerSchema }),
   restartConsentRequest.extend({ order: z.literal('allow-restarts') }),
@@ -103,6 +106,8 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
     case 'acknowledge':
     case 'cancel-restart':
       return ['acknowledge', previewAcknowledge(daemon, action.id)]
+    case 'unacknowledge':
+      return ['unacknowledge', previewUnacknowledge(daemon, action.id)]
     case 'silence':
       return ['silence', previewSilence(daemon, action.matchers, action.forMs)]
     case 'mute-guest': {
@@ -164,29 +169,6 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
       return ['upsForce', previewForcedShutdown(daemon, action.ups)]
     default:
       return ['orders', previewOrder(daemon, action)]
-  }
-}
-
-function refusedPreview(code: string, sentence: string): PreviewDetails {
-  return { will: [], refused: { code, sentence } }
-}
-
-function previewAcknowledge(daemon: Daemon, alert: number): PreviewDetails {
-  const incident = daemon.alerting?.getIncident(alert)?.incident
-  if (incident === undefined) return refusedPreview('unknown-alert', `There is no alert with ID ${alert}.`)
-  const summary = stripFinalPeriod(getAlertSummary(incident))
-  if (incident.status !== 'firing') return refusedPreview('not-firing', `“${summary}” has already been resolved.`)
-  if (incident.acknowledged !== undefined) {
-    return refusedPreview('already-acknowledged', `${incident.acknowledged.by} has already acknowledged “${summary}”.`)
-  }
-  const restart = previewRestartCancellation(daemon.state(), incident)
-  return {
-    ...restart,
-    will: [
-      ...restart.will,
-      `There will be no more reminders or escalations for “${summary}”.`,
-      'The alert will stay on this page until it is resolved.',
-    ],
   }
 }
 

@@ -9,6 +9,7 @@ import {
   endSilenceRequest,
   replayRequest,
   silenceRequest,
+  unacknowledgeRequest,
 } from '../../api/alerts.ts'
 import { riskIdSchema } from '../../api/risks.ts'
 import { ROUTES } from '../../api/routes.ts'
@@ -103,6 +104,12 @@ export function addAlertWriteRoutes(app: Hono, daemon: Daemon): void {
         : alertMutationResponse(context, alerting[name](id, by, comment))
     })
   }
+  post(ROUTES.unacknowledge.path, unacknowledgeRequest, (alerting, { by }, context) => {
+    const id = parseRowId(context.req.param('id'))
+    return id === undefined
+      ? alertNotFoundResponse(context)
+      : alertMutationResponse(context, alerting.unacknowledge(id, by))
+  })
   post(ROUTES.silence.path, silenceRequest, (alerting, request, context) =>
     alertMutationResponse(context, alerting.createSilence(request)),
   )

@@ -61,7 +61,9 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
     case 'cancel-restart':
       return ['Acknowledge and cancel the restart', `Cancel the restart of guest ${action.name.split('/').at(-1)}`]
     case 'acknowledge':
-      return ['Acknowledge', 'Acknowledge this alert']
+      return ['Acknowledge', 'Acknowledge this problem']
+    case 'unacknowledge':
+      return ['Undo acknowledgement', 'Undo the acknowledgement']
     case 'silence':
       return ['Silence', 'Silence matching alerts']
     case 'ignore':

@@ -180,7 +180,8 @@ function ProblemActions(problem: ProblemRow & { isOpened?: boolean }) {
   const showsDetails = !isOpened && alerts.length > 0 && link?.screen !== 'ups'
   const mutingActions = listMutingActions(problem)
   // Dead applications have so many ways to be muted that all but one are folded.
-  const isFolded = ({ order }: Action) => restarts !== undefined && (order !== 'acknowledge' || problem.hasRemedyForAll)
+  const isFolded = ({ order }: Action) =>
+    restarts !== undefined && order !== 'unacknowledge' && (order !== 'acknowledge' || problem.hasRemedyForAll)
   const folded = mutingActions.filter(isFolded)
   const shown = mutingActions.filter((action) => !isFolded(action))
   return (
@@ -223,6 +224,7 @@ function listMutingActions({ alert, alertRemedies, planned, acknowledgedBy, sile
   const cancelsRestart = alertRemedies?.some((action) => action.order === 'cancel-restart' && action.id === id)
   const actions: Action[] = []
   if (!silenced && acknowledgedBy === undefined && !cancelsRestart) actions.push({ order: 'acknowledge', id })
+  if (acknowledgedBy !== undefined) actions.push({ order: 'unacknowledge', id })
   if (!silenced) actions.push({ order: 'silence', matchers, forMs: DEFAULT_DURATION_MS })
   if (ignorable) actions.push({ order: 'ignore', id, name: ignorable })
   return actions

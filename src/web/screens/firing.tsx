@@ -67,6 +67,7 @@ export function AlertButtons({
       {acknowledgedBy === undefined && muted !== 'ignore' && remedy?.order !== 'cancel-restart' && (
         <ActionButton action={{ order: 'acknowledge', id }} />
       )}
+      {acknowledgedBy !== undefined && <ActionButton action={{ order: 'unacknowledge', id }} />}
       {muted !== 'silence' && <ActionButton action={{ order: 'silence', matchers, forMs: DEFAULT_DURATION_MS }} />}
       {ignorable && muted !== 'ignore' && <ActionButton action={{ order: 'ignore', id, name: ignorable }} />}
     </div>

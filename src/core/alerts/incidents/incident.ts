@@ -60,6 +60,20 @@ export function acknowledgeIncident(incident: Incident, by: string, comment: str
   }
 }
 
+/** Takes an acknowledgement back, and schedules the next reminder. `sentence` is for the timeline. */
+export function withdrawAcknowledgement(
+  { acknowledged: _, ...incident }: Incident,
+  sentence: string,
+  everyMs: number,
+  nowMs: number,
+): IncidentChange {
+  return {
+    incident: incident.told ? markNotified(incident, everyMs, nowMs) : incident,
+    lines: [{ kind: 'note', sentence }],
+    events: ['update'],
+  }
+}
+
 /**
  * Returns the time of the next reminder, or undefined if none is needed. The result is at least `everyMs / 2` from now.
  * Reminders are due at multiples of `everyMs` after the incident's start, so redundant watchdog instances compute the

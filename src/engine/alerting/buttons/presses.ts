@@ -8,7 +8,8 @@ import { toProblemAlert } from '../../../core/problems/grouping/alerts.ts'
 import type { Site } from '../../../core/problems/types.ts'
 import type { Press, PressReader } from '../../../ports/buttons.ts'
 import type { AlertingSetup, AlertPathDeps } from '../deps.ts'
-import { executeAcknowledge } from '../operator-commands.ts'
+import { acknowledgeReach } from '../operator-commands.ts'
+import { listButtonReach, listReach } from '../problems/reach.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 import { findKey, findLiveKey, hashKey, isLive, listFiring, saveKey, useKey } from './keys.ts'
 import type { StartupWait, StartupWaitDeps } from './startup-wait.ts'
@@ -145,15 +146,18 @@ function recordFailure(tx: AlertTransaction, { hash }: KeyRecord): void {
 function acknowledge(tx: AlertTransaction, key: KeyRecord, by: string): Answer {
   const refusal = findRefusal(tx, key)
   if (refusal !== undefined) return { text: refusal }
-  const incidents = listFiring(tx, key.offer.incidents)
+  const isCancellation = key.offer.order === 'cancel-restart'
+  const offered = listFiring(tx, key.offer.incidents)
+  const incidents = isCancellation
+    ? offered.flatMap((announcement) => listReach(tx, announcement))
+    : listButtonReach(tx, offered, key.channel)
   const site = tx.setup.site?.()
   const stages = incidents.filter(isAboutApplication).map((incident) => site && findRestartStage(site.state, incident))
   if (incidents.every(({ acknowledged }) => acknowledged !== undefined))
     return { text: `${incidents[0]?.acknowledged?.by} has already acknowledged this, so its reminders have stopped.` }
-  const isCancellation = key.offer.order === 'cancel-restart'
   if (isCancellation && !stages.includes('announced')) return { text: 'It is too late to cancel the restart.' }
   useKey(tx, key)
-  for (const { id } of incidents) executeAcknowledge(tx, id, by, '')
+  acknowledgeReach(tx, incidents, by, '')
   return { text: isCancellation ? CANCELLED : describeAcknowledgement(incidents, stages, site), hasActed: true }
 }
 

@@ -339,6 +339,48 @@ test('acknowledging a problem stops the escalation of its consequences, but not 
   expect(posts(bench, 'mail')).toEqual(['Quorum is lost'])
 })
 
+const listAcknowledged = ({ path }: AlertHarness) =>
+  path
+    .list({ status: 'firing', limit: 10 })
+    .flatMap(({ labels, acknowledged }) => (acknowledged && labels.alertname) ?? [])
+
+test('an acknowledgement of any alert reaches its whole problem, and a turn for the worse needs a new one', async () => {
+  const bench = await withFailedHost()
+  await bench.submitAlerts(MARGIN, own('PveUpdatesPending', 'Updates are pending', { node: 'pve1' }, 'info'))
+  const { id } = bench.incident('PveMarginZero')
+  expect(bench.path.listReach(id).map(({ labels }) => labels.alertname)).toEqual(['PveMarginZero', 'ProxmoxHostDown'])
+  expect(bench.path.acknowledge(id, 'anna', '').sentence).toBe(
+    'Acknowledged 2 alerts: “No vote to spare” and “pve2 is down”.',
+  )
+  await bench.submitAlerts(QUORUM)
+  expect(listAcknowledged(bench)).toEqual(['PveMarginZero', 'ProxmoxHostDown'])
+  expect(bench.path.acknowledge(id, 'ben', '').sentence).toBe('Acknowledged “Quorum is lost”.')
+})
+
+test('reminders come again once an acknowledgement has been taken back', async () => {
+  const bench = await withFailedHost({ remindEveryMs: MINUTE })
+  await bench.submitAlerts(MARGIN)
+  const { id } = bench.incident('ProxmoxHostDown')
+  expect(bench.path.unacknowledge(id, 'anna')).toMatchObject({ ok: false, code: 'not-acknowledged' })
+  bench.path.acknowledge(id, 'anna', '')
+  await bench.advance(2 * MINUTE)
+  expect(posts(bench, 'mail')).toHaveLength(1)
+  expect(bench.path.unacknowledge(id, 'anna')).toMatchObject({ ok: true })
+  await bench.advance(95_000)
+  expect(listAcknowledged(bench)).toEqual([])
+  expect(bench.channel('mail').alerts.map(({ event }) => event)).toEqual(['firing', 'reminder'])
+})
+
+test('a consequence that was acknowledged with its cause gets a reminder if it outlasts that cause', async () => {
+  const bench = await withFailedHost()
+  await bench.submitAlerts(NOT_STARTED)
+  bench.path.acknowledge(bench.incident('ProxmoxHostDown').id, 'anna', '')
+  await recover(bench)
+  await bench.advance(DEPENDENT_ALERT_GRACE_MS + MINUTE)
+  expect(listAcknowledged(bench)).toEqual([])
+  expect(posts(bench, 'mail')).toContain('Guests did not start')
+})
+
 test('a channel that can only withdraw does so when the problem is acknowledged', async () => {
   const bench = await withFailedHost({}, (each) => Object.assign(each.channel('mail'), { edits: 'end' }))
   await bench.submitAlerts(MARGIN)

@@ -318,18 +318,6 @@ export function listRelatedIncidentIds(tx: AlertTransaction, incident: Incident)
 }
 
 /**
- * Returns the other firing, unacknowledged incidents in the same problem as `incident`. Returns an empty list unless
- * the problem is a group of similar alerts.
- */
-export function listSiblingIncidents(tx: AlertTransaction, incident: Incident): readonly Incident[] {
-  if (findIncidentProblem(tx, incident)?.cause.kind !== 'group') return []
-  const relatedIncidents = tx.rows.incidents(listRelatedIncidentIds(tx, incident))
-  return relatedIncidents.filter(
-    ({ id, status, acknowledged }) => id !== incident.id && status === 'firing' && !acknowledged,
-  )
-}
-
-/**
  * Returns `incidents` with the problem's acknowledgement copied to the problem's members. Urgent alerts are left
  * unchanged, because they must be acknowledged separately.
  *

@@ -1,4 +1,5 @@
 import type { Incident } from '../../../core/alert-catalog/types.ts'
+import { withdrawAcknowledgement } from '../../../core/alerts/incidents/incident.ts'
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { indexFlappingAlerts } from '../../../core/problems/grouping/alerts.ts'
 import { followDowntime, isRepeated } from '../../../core/problems/grouping/downtime.ts'
@@ -14,6 +15,7 @@ import { measureSinceMs } from '../../../core/queries/clock-step.ts'
 import { DAY_MS, HOUR_MS } from '../../../core/time.ts'
 import { queueEventForReceivers } from '../grouping/groups.ts'
 import { openCall, queueUpdate } from '../grouping/notifications.ts'
+import { writeIncidentChange } from '../intake/incidents.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 import { listDown } from './down-list.ts'
 import {
@@ -294,7 +296,7 @@ function summarizeForStorage({
  */
 function detachAlertFromProblem(tx: AlertTransaction, member: LoadedProblemMember, record: ProblemRecord): void {
   const { cause, ending } = record
-  const { incident } = member
+  const incident = endSharedAcknowledgement(tx, member, record)
   addTimelineEntries(tx, incident.id, [
     { kind: 'filed', sentence: `This alert is no longer part of the problem “${cause.title}”.` },
   ])
@@ -304,6 +306,21 @@ function detachAlertFromProblem(tx: AlertTransaction, member: LoadedProblemMembe
   const isAlreadyReported = isUrgentRole(member) && next === undefined && ending?.isClean === false && !ending.isQuiet
   if (!incident.told || incident.muted !== undefined || isAlreadyReported) return
   if (incident.acknowledged === undefined) queueEventForReceivers(tx, incident, 'reminder', tx.nowMs)
+}
+
+/** A consequence was acknowledged together with its cause. That it outlasts the cause is news, and needs its reminders. */
+function endSharedAcknowledgement(
+  tx: AlertTransaction,
+  member: LoadedProblemMember,
+  { cause, goneMs = tx.nowMs }: ProblemRecord,
+): Incident {
+  const { incident } = member
+  const { acknowledged, labels } = incident
+  const isSameGuest = labels.guest !== undefined && labels.guest === cause.labels?.guest
+  if (acknowledged === undefined || acknowledged.atMs > goneMs || member.role !== 'effect' || isSameGuest)
+    return incident
+  const sentence = 'It is no longer acknowledged, because it has outlasted its cause.'
+  return writeIncidentChange(tx, withdrawAcknowledgement(incident, sentence, tx.setup.policy.remindEveryMs, tx.nowMs))
 }
 
 /**
