@@ -17,6 +17,7 @@ type Group = {
 const GROUPS: readonly Group[] = [
   { title: 'pairs of events', patterns: ['test/sim/together/sites/pairs/table.test.ts'], partCount: 3 },
   { title: 'random nights', patterns: ['test/sim/together/sites/sites.test.ts'], partCount: 3 },
+  { title: 'random presses', patterns: ['test/sim/together/sites/presses/**'] },
   { title: 'longer and kept stories', patterns: ['test/sim/together/{sites,self-tests,open-faults}/**'] },
   { title: 'the month and the ordinary nights', patterns: ['test/sim/together/{month,ordinary}/**'] },
   { title: 'guests, applications and alerts', patterns: ['test/sim/together/{guests,applications,alerts}/**'] },

@@ -117,6 +117,7 @@ export const DEEP_TEST_FILES: Readonly<Record<string, Readonly<Record<string, st
   'test/sim/together/ordinary/predictions.test.ts': { PLAY_REMEDIES: '1' },
   'test/sim/problems/properties.test.ts': { PROBLEM_NIGHTS: '30' },
   'test/sim/together/all-features/nights.test.ts': { TOGETHER_NIGHTS: '67' },
+  'test/sim/together/sites/presses/presses.test.ts': { PRESS_SEEDS: '1-300' },
   'test/sim/together/sites/sites.test.ts': { SITE_SEEDS: '10-24,40001-40300,1000001-1000150' },
   'test/sim/what-if/power.test.ts': { WHAT_IF_NIGHTS: '30' },
   'test/sim/what-if/predictions.test.ts': { WHAT_IF_CLUSTERS: '4000' },

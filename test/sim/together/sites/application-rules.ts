@@ -92,7 +92,9 @@ export class ApplicationRules {
     const guest = cluster.guests.find((each) => `${each.vmid}` === vmid)
     if (guest === undefined || this.#chronicle.guests.isPressed(guest)) return
     const { name } = guest
-    const mayRestart = listRingingApplications(this.#spec).some((each) => each.guest === name && each.restart)
+    const mayRestart =
+      this.#chronicle.choices.restartable.has(name) ||
+      listRingingApplications(this.#spec).some((each) => each.guest === name && each.restart)
     if (action === 'reboot' && !mayRestart)
       this.#report('rebooted without consent', name, `${name} was rebooted, although its owner had not allowed that`)
     if (action === 'reboot' && !hasDeadApplication(guest))

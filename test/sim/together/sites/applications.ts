@@ -1,5 +1,6 @@
 import { findOwnFailure } from '../../../../src/lab/world/cluster/applications.ts'
 import type { Guest, GuestSpec, WorldSpec } from '../../../../src/lab/world/index.ts'
+import type { Choices } from './choices.ts'
 import { NEIGHBOUR, type SiteSpec, SUBJECT } from './traits.ts'
 
 /** Discovery tries this port. */
@@ -33,6 +34,9 @@ export function listRingingApplications({ application, subject, restarts }: Site
 export const hasRingingApplication = (spec: SiteSpec, { name }: Pick<Guest, 'name'>) =>
   listRingingApplications(spec).some(({ guest }) => guest === name)
 
-/** An application that the watchdog has only found is never down, because its owner may have removed it. */
-export const isApplicationDown = (spec: SiteSpec, guest: Guest) =>
-  hasDeadApplication(guest) && hasRingingApplication(spec, guest)
+export const listDeadPorts = (guest: Guest) =>
+  guest.applications.filter((application) => findOwnFailure(guest, application) !== undefined).map(({ port }) => port)
+
+/** An application that the watchdog has only found may have been removed, so it is down only if its owner lets it ring. */
+export const isApplicationDown = (spec: SiteSpec, choices: Choices, guest: Guest) =>
+  listDeadPorts(guest).some((port) => hasRingingApplication(spec, guest) || choices.rings(guest, port))

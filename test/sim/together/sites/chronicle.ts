@@ -11,6 +11,7 @@ import { MINUTE_MS, type Site } from '../site.ts'
 import { runsOnlyForBackup } from './backups.ts'
 import { BootLog } from './boot-log.ts'
 import { NAS } from './build.ts'
+import { Choices } from './choices.ts'
 import { GuestLog } from './guest-log.ts'
 import { WitnessLog } from './witness-log.ts'
 
@@ -86,6 +87,7 @@ export class Chronicle {
   isPredictedToStayOff = false
   /** The guests about which the owner has acknowledged an alert, until they work again. */
   readonly acknowledged = new Set<string>()
+  readonly choices = new Choices()
   readonly guests: GuestLog
   readonly boots: BootLog
   readonly witnesses: WitnessLog

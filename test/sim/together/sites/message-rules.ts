@@ -5,7 +5,7 @@ import type { Disk } from '../../../../src/lab/world/cluster/types.ts'
 import type { Cluster, ClusterNode, Guest, Host } from '../../../../src/lab/world/index.ts'
 import type { Arrival, Audience } from '../../problems/audience.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
-import { APPLICATION_ALERTS, hasDeadApplication } from './applications.ts'
+import { APPLICATION_ALERTS, listDeadPorts } from './applications.ts'
 import { isUnresolved } from './arrivals.ts'
 import { isProvider, NAS, serviceAddress } from './build.ts'
 import type { Chronicle } from './chronicle.ts'
@@ -60,8 +60,9 @@ export function canSend({ network, watchdogs }: Site): boolean {
 }
 
 /** Reports whether the owner has asked not to hear of a guest, or its own backup explains why it does not work. */
-export function isWaived({ guests, acknowledged }: Chronicle, guest: Guest, nowMs: number): boolean {
-  return nowMs < guests.mutedUntilMs(guest) || acknowledged.has(guest.name) || guests.isInBackup(guest)
+export function isWaived({ guests, acknowledged, choices }: Chronicle, guest: Guest, nowMs: number): boolean {
+  const isHushed = acknowledged.has(guest.name) || choices.isHushed(guest.name)
+  return nowMs < guests.mutedUntilMs(guest) || isHushed || guests.isInBackup(guest)
 }
 
 /** Rules 5 to 7. */
@@ -240,8 +241,8 @@ export class MessageRules {
     const isFaulty = (by = '') => by === 'fault' || by === 'power'
     for (const node of cluster.nodes) {
       const { name, host, quorate, health } = node
-      // The owner has asked not to be told about a node in maintenance.
-      const isWatched = !chronicle.isInMaintenance(name)
+      // The owner has asked not to be told about a node that is in maintenance or silenced.
+      const isWatched = !chronicle.isInMaintenance(name) && !chronicle.choices.isHushed(name)
       if (isFaulty(chronicle.absenceOf(node)?.by)) addAbsence(name, `is ${host.state}`, NODE_ALERTS, isWatched)
       else if (host.state === 'up' && host.isNetworkDown) addAbsence(name, 'has no network', NODE_ALERTS, isWatched)
       for (const guest of cluster.guests) {
@@ -274,7 +275,8 @@ export class MessageRules {
         add(`${disk.name} of ${name}`, 'has failed', words, /PveDisk/, quorate && health.disks.includes(disk))
       }
     }
-    for (const guest of cluster.guests.filter(hasDeadApplication)) {
+    for (const guest of cluster.guests) {
+      if (!listDeadPorts(guest).some((port) => chronicle.choices.of(guest, port).isWatched)) continue
       const subject = `the application of ${guest.name}`
       faults.push({
         subject,

@@ -61,9 +61,16 @@ export type Night = {
 /** Proxmox without a watchdog. The prepared one has "Start at boot" on every running guest, and upsmon on every node. */
 export type Rival = 'alone' | 'prepared'
 
+/** What the judge knows of a night so far. */
+export type Records = {
+  readonly chronicle: Chronicle
+  readonly audience: Audience
+  readonly requests: Night['requests']
+}
+
 type Options = {
   /** Runs when the last episode is over, and may let time pass. The owner does not get up before it has resolved. */
-  readonly afterEpisodes?: (site: Site) => Promise<void>
+  readonly afterEpisodes?: (site: Site, records: Records) => Promise<void>
   /** The owner sleeps up to 30 minutes longer while this holds for the posts so far. */
   readonly isPostDue?: (posts: Night['posts']) => boolean
 }
@@ -104,7 +111,7 @@ export async function playStory(
 
     const idleEpisodeCount = await playEpisodes(site, story, chronicle, owner)
     const episodesEndedAtMs = site.time.nowMs
-    await afterEpisodes?.(site)
+    await afterEpisodes?.(site, { chronicle, audience, requests: judge.requests })
     if (isPostDue) await site.pass(30 * MINUTE_MS, () => !isPostDue(audience.on('slack', 'post')))
     if (spec.subject === undefined) await morning(site, judge, episodesEndedAtMs)
     else await watchGuests({ site, chronicle, audience, story }, judge)
@@ -161,7 +168,7 @@ export async function playRival(
   story: Story,
   rival: Rival,
   mutate: (site: Site) => void,
-  { afterEpisodes }: Options,
+  { afterEpisodes }: { readonly afterEpisodes?: (site: Site) => Promise<void> },
 ): Promise<readonly string[]> {
   const spec = story.site
   const site = new Site(buildLayout(spec), 0)

@@ -45,7 +45,7 @@ function lacksRoom({ site: { cluster } }: Morning, guest: Guest): boolean {
 }
 
 function findRemainder({ site: { cluster }, spec, chronicle }: Morning): string | undefined {
-  if (cluster.guests.some((guest) => !chronicle.absenceOf(guest) && isApplicationDown(spec, guest)))
+  if (cluster.guests.some((guest) => !chronicle.absenceOf(guest) && isApplicationDown(spec, chronicle.choices, guest)))
     return 'an application is dead'
   if (cluster.ha.mode !== undefined) return 'HA is still disarmed'
   return cluster.cephFlags?.has('noout') ? 'the flag noout is still set' : undefined

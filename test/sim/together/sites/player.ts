@@ -6,13 +6,16 @@ import type { Edit } from '../../mutant.ts'
 import type { Comparison } from '../ordinary/measure.ts'
 import type { OrdinaryNight } from '../ordinary/nights.ts'
 import type { Night } from './night.ts'
+import type { PressedNight } from './presses/night.ts'
 import type { Story } from './story.ts'
 
 export const ROOT = join(import.meta.dirname, '../../../..')
 
 export type Play = (story: Story) => Promise<Night>
 export type Job =
-  { readonly kind: 'play'; readonly story: Story } | { readonly kind: 'measure'; readonly night: OrdinaryNight }
+  | { readonly kind: 'play'; readonly story: Story }
+  | { readonly kind: 'measure'; readonly night: OrdinaryNight }
+  | { readonly kind: 'press'; readonly seed: number }
 
 /** Plays nights in a process of its own, because a night replaces global state, and needs a whole core. */
 export class Player implements Disposable {
@@ -30,6 +33,10 @@ export class Player implements Disposable {
 
   measure(night: OrdinaryNight): Promise<Comparison> {
     return this.#run({ kind: 'measure', night })
+  }
+
+  press(seed: number): Promise<PressedNight> {
+    return this.#run({ kind: 'press', seed })
   }
 
   async #run<Result>(job: Job): Promise<Result> {

@@ -78,7 +78,7 @@ export class RingRules {
     const applicationOutage = this.#track(
       this.#applicationOutages,
       guest,
-      isAway || isApplicationDown(this.#spec, guest),
+      isAway || isApplicationDown(this.#spec, this.#chronicle.choices, guest),
     )
     if (applicationOutage === undefined) return
     if (absence?.isWithNode || absence?.isOnBattery)
@@ -158,6 +158,7 @@ export class RingRules {
     const absence = this.#chronicle.absenceOf(node)
     const isMeantToBeOff = absence?.by === 'owner' && !this.#chronicle.boots.isInFirmware(node)
     if (isMeantToBeOff || this.#chronicle.isInMaintenance(node.name)) return true
+    if (this.#chronicle.choices.isHushed(node.name)) return true
     if (this.#spec.spare !== 'yes' || node !== this.#site.cluster.nodes.at(-1) || !this.#outages.has(node)) return false
     // Only a meter tells a spare that has failed from one that is off.
     return ['off', 'standby'].includes(node.host.state) || traitsOf(this.#spec).outlets !== 'metered'

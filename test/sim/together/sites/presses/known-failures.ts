@@ -1,0 +1,57 @@
+import type { PressFinding } from './findings.ts'
+
+export type KnownPressFailure = {
+  readonly title: string
+  readonly kind: PressFinding['kind']
+  /** The controls, rows or countdowns that have the fault. */
+  readonly about: readonly string[]
+}
+
+/** The faults that are still open. Remove each with its fix, because nothing fails if one no longer occurs. */
+export const KNOWN_PRESS_FAILURES: readonly KnownPressFailure[] = [
+  {
+    title: 'a DNS begins or ceases to ring with another application of its guest',
+    kind: 'outlook not named',
+    about: ['Let it ring', 'Only warn', 'Mark as essential'],
+  },
+  {
+    title: '"Stop watching" does not say that the last watched application alone now restarts the guest',
+    kind: 'outlook not named',
+    about: ['Stop watching', 'Watch again'],
+  },
+  {
+    title: 'the dialog of a pause speaks only of hosts, although it also stops the restart of guests',
+    kind: 'outlook not named',
+    about: ['Pause', 'Resume'],
+  },
+  {
+    title: 'the dialogs of silencing and ignoring show matchers instead of their alerts',
+    kind: 'alert not named',
+    about: ['Silence', 'End silence', 'Ignore', 'Stop ignoring'],
+  },
+  {
+    title: 'the dialogs of silencing and ignoring show matchers instead of their applications',
+    kind: 'outlook not named',
+    about: ['Silence', 'End silence', 'Ignore', 'Stop ignoring'],
+  },
+  { title: 'a silence covers only the first alert of a problem', kind: 'no effect shown', about: ['Silence'] },
+  {
+    title: 'the countdown is too long while the UPS is silent',
+    kind: 'acted before its time',
+    about: ['stage with a silent UPS'],
+  },
+  {
+    title: 'the countdown to the last stage is too short while the stage before it still draws power',
+    kind: 'time passed without action',
+    about: ['stage during a shutdown'],
+  },
+  { title: 'an announced restart is always five minutes away', kind: 'acted before its time', about: ['restart'] },
+  {
+    title: 'an application that only warned rings after "Watch again" or "Mark as not essential"',
+    kind: 'not restored by its undo',
+    about: ['Stop watching', 'Mark as essential'],
+  },
+]
+
+export const findKnownFailure = ({ kind, about }: PressFinding) =>
+  KNOWN_PRESS_FAILURES.find((known) => known.kind === kind && known.about.includes(about))
