@@ -20,7 +20,7 @@ import { readApplications, readScreen } from './screens.ts'
 const PORTS_BY_GUEST: Readonly<Record<string, readonly number[]>> = { minecraft: [8096], postgres: [80, DNS_PORT] }
 const DISCOVERY_MS = 6 * MINUTE_MS
 const READING_INTERVAL_MS = 30_000
-const CALM_PRESS_COUNT = 5
+const CALM_PRESS_COUNT = 4
 const LATER_PRESS_COUNT = 3
 const UNDO_CHANCE = 0.4
 
@@ -101,17 +101,16 @@ class Evening {
     const { presses } = this.#presser
     const ownScreen = `#/guest/${this.#guest.vmid}`
     await site.pass(DISCOVERY_MS)
-    // Random presses alone would seldom lead to an announced restart.
-    if (failure.startsWith('application') && this.#random() < 0.6) await this.#pressOn(ownScreen, 'Allow restarts')
     for (let count = 0; count < CALM_PRESS_COUNT; count += 1) {
       await this.#pressOn(this.#pick([ownScreen, ownScreen, '#/applications', '#/applications', '#/']))
       await site.pass(READING_INTERVAL_MS)
     }
+    if (failure.startsWith('application')) await this.#prepareRestart(ownScreen)
 
     const calmCount = presses.length
     const checkForecast = await this.#fail(failure)
     // An early press meets a countdown, and a late one leaves time for what the row has promised.
-    await this.#watch(this.#pick(failure.startsWith('application') ? [7, 8, 15, 32] : [2, 4, 15]))
+    await this.#watch(this.#pick(failure.startsWith('application') ? [8, 11, 15, 15, 32] : [2, 4, 15]))
     checkForecast?.(site.time.nowMs)
     for (let count = 0; count < LATER_PRESS_COUNT; count += 1) {
       await this.#pressOn(this.#pick(['#/', '#/', '#/', '#/alerts', ownScreen]))
@@ -140,6 +139,12 @@ class Evening {
     const undo = await this.#presser.undo(press)
     if (undo !== undefined) checkPress(undo, this.#verdicts)
     checkUndo(press, undo, this.#verdicts)
+  }
+
+  /** Random presses alone would seldom leave an application so that its failure is reported, or restarts its guest. */
+  async #prepareRestart(ownScreen: string): Promise<void> {
+    for (const control of ['Watch again', 'Unmute', 'Allow restarts', 'Mark as essential', 'Resume'])
+      if (this.#random() < 0.7) await this.#pressOn(control === 'Resume' ? '#/' : ownScreen, control)
   }
 
   async #watch(minutes: number): Promise<void> {

@@ -124,7 +124,11 @@ export class Tab implements Disposable {
   async #fetch(url: string, request: RequestInit): Promise<Response> {
     this.#pendingCount += 1
     try {
-      return await serve(this.#site, url.slice(1), request)
+      const response = serve(this.#site, url.slice(1), request)
+      // This preview may forecast the power failure, which takes many turns but no virtual time.
+      if (`${request.body}`.includes('"postpone"') && url.endsWith('/preview'))
+        this.#site.standStill(async () => void (await response))
+      return await response
     } finally {
       this.#pendingCount -= 1
     }
