@@ -7,7 +7,7 @@ import type { HostProgress, PowerOutage, StoredUpsState } from '../state/feature
 import { getRoundState } from '../state/initial.ts'
 import type { Input, State } from '../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
-import { addMs, elapsedMs } from '../time.ts'
+import { elapsedMs } from '../time.ts'
 import { handleActionResult } from './action-results.ts'
 import { hostLoadPercent, recordBatteryUsage } from './battery/load.ts'
 import { dischargingUpses } from './battery/runtime.ts'
@@ -182,13 +182,12 @@ function outageStartMessage(edit: OutageEditor, units: readonly string[]): strin
   return `Power failure: UPS ${formatList(units)} ${units.length === 1 ? 'is' : 'are'} powering ${formatList(poweredHosts)}.${nextStepText}`
 }
 
-function describeFirstStage({ state, policy, outage, now }: OutageEditor): string {
+function describeFirstStage({ state, outage, now }: OutageEditor): string {
   const [stage] = outage.stages
   if (stage === undefined) return ' No shutdown stage is configured, so nothing will be shut down.'
   if (stage.plan.afterMs === undefined) return ''
   if (outage.dryRun) return ' The watchdog is in dry-run mode, so steps will be reported but not carried out.'
-  const byTimeMs = elapsedMs(now, addMs(outage.startedAt, stage.plan.afterMs))
-  const byBatteryMs = upcomingStages(state, outage, now).find(({ index }) => index === 0)?.dueInMs ?? byTimeMs
-  const inMs = policy.timing === 'battery' ? byBatteryMs : Math.min(byTimeMs, byBatteryMs)
+  const inMs = upcomingStages(state, outage, now).find(({ index }) => index === 0)?.dueInMs
+  if (inMs === undefined || !Number.isFinite(inMs)) return ''
   return ` If the outage continues, stage ${stage.name} will begin ${inMs > 0 ? `in ${formatDurationText(inMs)}` : 'now'}.`
 }

@@ -169,7 +169,10 @@ test('a postponement says when the stage will begin, and a pause says that it do
   site.run(120)
   const during = (action: Action) => preview(action, site.state, { clock: site.now() })
   expect(await during({ order: 'postpone', forMs: 600_000 })).toMatchObject({
-    will: [expect.stringMatching(/^Stage secondaries will begin in 13 min.*, 10 min later than planned/)],
+    will: [
+      expect.stringMatching(/^Stage secondaries will begin in 13 min.*, 10 min later than planned/),
+      'Stage last will begin in about 17 min, 4 min later than planned: pve1 shuts down.',
+    ],
     call: { path: ROUTES.orders.path, body: { order: 'postpone', forMs: 600_000 } },
   })
   const pause = { order: 'pause', target: '*', reason: 'test' } as const

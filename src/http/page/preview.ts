@@ -39,6 +39,7 @@ import { previewApplicationChoice, previewRestart, previewRestartConsents } from
 import { describeMutedGuest, previewMute } from './guest-muting.ts'
 import { findGuests, previewGuestAction, previewReset } from './guests.ts'
 import { type PreviewDetails, previewOrder, refusedPreview } from './preview-order.ts'
+import { previewPostponement } from './preview-postponement.ts'
 import { previewUpdate } from './updates.ts'
 
 const rowIdSchema = z.int().min(1)
@@ -163,6 +164,8 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
       ]
     case 'allow-restarts':
       return ['allowRestarts', previewRestartConsents(daemon, action.guests)]
+    case 'postpone':
+      return ['orders', await previewPostponement(daemon, action)]
     case 'rehearse':
       return ['rehearseUps', previewPowerPlanCheck(daemon)]
     case 'force-shutdown':

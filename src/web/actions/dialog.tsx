@@ -101,10 +101,11 @@ function ConfirmationForm({ action, send }: { action: Action; send: (call: Actio
     const requestId = ++latestRequestId.current
     setChecking(true)
     // Previewing an action on a guest queries the guest's storage, which is slow if the storage is unreachable.
+    // A postponement waits for its forecasts.
     const reply = await post<ActionPreview>(
       PAGE_PATHS.preview,
       previewedAction,
-      'guest' in previewedAction ? SLOW_REQUEST_TIMEOUT_MS : undefined,
+      'guest' in previewedAction || previewedAction.order === 'postpone' ? SLOW_REQUEST_TIMEOUT_MS : undefined,
     )
     if (requestId !== latestRequestId.current) return undefined
     setChecking(false)

@@ -57,6 +57,7 @@ export function BatteryStats({ unit }: { unit: UpsUnitRow }) {
   ]
   return (
     <>
+      {!unit.heard && figures.some(([, value]) => value) && <p class="dim">At the last reading:</p>}
       <dl class="figures">
         {figures.map(
           ([title, value]) =>
@@ -68,7 +69,7 @@ export function BatteryStats({ unit }: { unit: UpsUnitRow }) {
             ),
         )}
       </dl>
-      {chargePercent !== undefined && <Meter tone={tone} ratio={chargePercent / 100} />}
+      {chargePercent !== undefined && <Meter tone={unit.heard ? tone : 'unknown'} ratio={chargePercent / 100} />}
     </>
   )
 }

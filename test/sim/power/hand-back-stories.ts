@@ -389,7 +389,7 @@ about('the messages of a power failure', () => {
     failMains(site)
     site.until(() => site.has('power-return-stuck'), 2 * HOUR)
     expect(findSentence(site, 'power-return-stuck')).toMatch(
-      /may power-cycle pve1, pve2 and pve3\..* pause before you start/,
+      /may power-cycle pve1, pve2 and pve3\..* pause` before you start/,
     )
   })
 

@@ -73,7 +73,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the battery budget is ignored',
-    edits: edit('ups/timing/due.ts', 'checkRuntimeBudget(input, index, battery) ??', ''),
+    edits: edit('ups/timing/due.ts', 'checkRuntimeBudget(input, index, battery),', ''),
     first: 'a long power failure that drains the battery early',
   },
   {

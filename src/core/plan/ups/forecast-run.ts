@@ -49,7 +49,7 @@ export class ForecastRun {
     this.#devices = state.liveDevices
     this.#watchdogHost = state.policy.hosts.find(({ name }) => runsWatchdog(state, name) === 'yes')?.name
     this.#round = getRoundState(state).round
-    this.site = new SiteModel(state, policy)
+    this.site = new SiteModel(state, policy, assumptions.shutdownRatio)
     // A host that is off has no share in the load that the UPS reports now.
     const loaded = { ...policy, hosts: policy.hosts.filter(({ host }) => this.site.isRunning(host)) }
     this.batteries = policy.units.map(({ name }) => new BatteryModel(state, loaded, name, assumptions.runtimeMs))

@@ -33,7 +33,7 @@ import type {
   UpsForecast,
 } from './types.ts'
 
-const HORIZON_MS = DAY_MS
+export const HORIZON_MS = DAY_MS
 /** By default, mains power is assumed to return this long after the simulated shutdown has finished. */
 const MAINS_RETURN_DELAY_MS = 5 * 60_000
 const TIMELINE_EVENT_PATTERN = /^(?:power-|ups-low|cycle-failed|switched-on|cycle-done)/
@@ -86,7 +86,7 @@ function explainUpsmonWait(state: State): readonly string[] {
  * Returns a copy of the state in `act` mode, because a dry run would not show the results of the actions. Alerts are
  * cleared, since a simulation sends no notifications.
  */
-function withDryRunDisabled(state: State): State {
+export function withDryRunDisabled(state: State): State {
   const meta = { ...getMeta(state) }
   delete (meta as { forcedDryRun?: string }).forcedDryRun
   const outages = Object.entries(state.powerOutages).map(([id, outage]) => [id, { ...outage, dryRun: false }] as const)

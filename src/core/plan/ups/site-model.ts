@@ -37,6 +37,7 @@ const GUEST_LOCKED_RESULT: ActionResult = { outcome: 'failed', code: 'not-stoppe
 export class SiteModel {
   readonly #state: State
   readonly #policy: UpsPolicy
+  readonly #shutdownRatio: number
   readonly #hosts = new Map<string, SimulatedHost>()
   readonly #sites = new Map<string, PowerPlanCluster>()
   readonly #guests = new Map<string, SimulatedGuest[]>()
@@ -52,7 +53,8 @@ export class SiteModel {
   /** The time at which each host finished its first shutdown, whether or not the watchdog was running to see it. */
   readonly offAtMs = new Map<string, number>()
 
-  constructor(state: State, policy: UpsPolicy) {
+  constructor(state: State, policy: UpsPolicy, shutdownRatio = 1) {
+    this.#shutdownRatio = shutdownRatio
     this.#state = state
     this.#policy = policy
     for (const { name } of state.policy.hosts) {
@@ -153,7 +155,7 @@ export class SiteModel {
         const locked = this.#guests.get(action.cluster)?.find(({ guest }) => guest === action.guest)?.locked
         if (locked === true) return { afterMs: COMMAND_DURATION_MS, complete: () => GUEST_LOCKED_RESULT }
         const durationMs = estimateGuestShutdownMs(this.#state, action.cluster, action.guest, action.timeoutMs)
-        return succeedAfter(Math.min(durationMs, action.timeoutMs), () =>
+        return succeedAfter(this.#shutdownRatio * Math.min(durationMs, action.timeoutMs), () =>
           this.#setGuest(action.cluster, action.guest, false),
         )
       }
@@ -259,7 +261,8 @@ export class SiteModel {
   }
 
   #shutdownDurationMs(host: string): number {
-    return longestRecentDurationMs(this.#state, nodeDurationKey(host)) ?? this.#policy.nodeDownMs
+    const estimatedMs = longestRecentDurationMs(this.#state, nodeDurationKey(host)) ?? this.#policy.nodeDownMs
+    return this.#shutdownRatio * estimatedMs
   }
 
   #shutDown(host: string, nowMs: number): void {

@@ -9,6 +9,8 @@ export type ForecastAssumptions = {
   readonly mainsBackAfterMs?: number
   /** The remaining runtime of each battery. The default is what the UPS reports, or unlimited if it reports none. */
   readonly runtimeMs?: number
+  /** The share of its estimated time that the shutdown of a host or guest takes. The default is 1. */
+  readonly shutdownRatio?: number
 }
 
 /** The timeline of a simulated power failure that begins now, computed by the real decision code. */

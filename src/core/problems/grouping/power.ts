@@ -3,7 +3,7 @@ import { formatCount, formatGuestName, formatList } from '../../format.ts'
 import { findMeasuredBootMs } from '../../queries/boot-time.ts'
 import { isMerelyLeased } from '../../queries/plan-impact.ts'
 import { hostsShutDownByPlan } from '../../queries/plan-progress.ts'
-import { activePowerOutage, getMainsConfirmation, getPowerSource } from '../../queries/supply.ts'
+import { activePowerOutage, getMainsConfirmation, getPowerSource, hasFreshStatus } from '../../queries/supply.ts'
 import type { OutageHostStep, PowerOutage, StoredUpsState } from '../../state/features/ups.ts'
 import { listRequests } from '../../state/rows.ts'
 import type { StagePolicy } from '../../state/ups-policy.ts'
@@ -118,21 +118,24 @@ function isStageNear({ state, now }: ProblemContext, outage: PowerOutage): boole
   return hasStoppedAnything(outage) || upcomingStages(state, outage, now).some(({ dueInMs }) => dueInMs < LAST_CALL_MS)
 }
 
-function describeBattery({ state }: ProblemContext, stored: StoredUpsState): string {
+function describeBattery({ state, now }: ProblemContext, stored: StoredUpsState): string {
   const { chargePercent, runtimeMs } = state.liveUps[stored.unit]?.heard ?? stored
+  const { units = [] } = state.policy.ups ?? {}
+  const isFresh = units.some((unit) => unit.name === stored.unit && hasFreshStatus(state, unit, now))
+  const [charged, lasts, when] = isFresh ? ['is', 'will last', ''] : ['was', 'was good for', ' at the last reading']
   const facts = [
-    ...(chargePercent === undefined ? [] : [`is at ${Math.round(chargePercent)} %`]),
-    ...(runtimeMs === undefined ? [] : [`will last about ${formatRoundedDuration(runtimeMs)}`]),
+    ...(chargePercent === undefined ? [] : [`${charged} at ${Math.round(chargePercent)} %`]),
+    ...(runtimeMs === undefined ? [] : [`${lasts} about ${formatRoundedDuration(runtimeMs)}`]),
   ]
-  const unitSuffix = state.policy.ups?.units.length === 1 ? '' : ` of UPS ${stored.unit}`
-  return facts.length === 0 ? `UPS ${stored.unit} is on battery.` : `The battery${unitSuffix} ${formatList(facts)}.`
+  if (facts.length === 0) return `UPS ${stored.unit} is on battery.`
+  return `The battery${units.length === 1 ? '' : ` of UPS ${stored.unit}`} ${formatList(facts)}${when}.`
 }
 
-function describeLateReturn(site: ProblemContext, outage: PowerOutage): string {
+function describeLateReturn(site: ProblemContext, outage: PowerOutage): string | undefined {
   const names = formatNameList(listHostsInSteps(outage, 'off', 'starting')) || 'Some guests'
-  return describeRecharge(site, outage) === undefined
-    ? `${names} did not come back after the power failure`
-    : `The battery is still too low to start ${names}`
+  if (describeRecharge(site, outage) !== undefined) return `The battery is still too low to start ${names}`
+  // The plan starts nothing until the power is stable.
+  return outage.phase === 'returning' ? `${names} did not come back after the power failure` : undefined
 }
 
 /** Names the charge if a host is waiting for its battery. */

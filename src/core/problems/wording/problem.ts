@@ -9,7 +9,7 @@ import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import { isCurrentlyUrgent, isOngoing, isUrgentRole } from '../grouping/members.ts'
 import type { Situation } from '../grouping/situation.ts'
 import { asOutage, type Cause, type ProblemMember, toProblemKind } from '../grouping/types.ts'
-import { getStatus } from '../loudness/status.ts'
+import { getStatus, listNeeds, type Need } from '../loudness/status.ts'
 import type { Consequence, Problem } from '../types.ts'
 import { advise } from './advice.ts'
 
@@ -29,6 +29,9 @@ export function describeSettling({ kind }: Cause, members: readonly ProblemMembe
     : 'The problem appears to be resolved; waiting to confirm'
 }
 
+/** A repeated failure or a precaution needs the owner even if everything returns on time. */
+const isAboutDelay = ({ kind }: Need) => kind !== 'repeats' && kind !== 'cause'
+
 /** Builds a problem from a root cause and its alerts. Resolved alerts are ignored. */
 export function toProblem(situation: Situation): Problem {
   const { cause, members: allMembers, down, nowMs } = situation
@@ -39,7 +42,7 @@ export function toProblem(situation: Situation): Problem {
   const status = getStatus(situation)
   const action = advise(situation)
   const planned = cause.planned && urgentAlerts.length === 0 && status !== 'needs-you'
-  const lateTitle = cause.kind === 'power' ? cause.lateTitle : undefined
+  const lateTitle = cause.kind === 'power' && listNeeds(situation).some(isAboutDelay) ? cause.lateTitle : undefined
   const title = (cause.planned && !planned ? (urgentAlerts.at(-1)?.summary ?? lateTitle) : undefined) ?? cause.title
   const severities = firing.flatMap(({ alert, role }) => (role === 'step' ? [] : [alert.severity]))
   const severity = planned

@@ -23,6 +23,8 @@ export type BatteryOutlook = {
   /** The time until the power failure has used a third of the runtime. It is negative after that. */
   readonly firstThirdMs: number
   readonly isStuck: boolean
+  /** The time until the readings are stuck, or infinity while the UPS responds and they may still move. */
+  readonly stuckInMs: number
 }
 
 /** Returns the time on battery since the power failure began. Unlike the timers of the stages, it never starts over. */
@@ -83,7 +85,11 @@ export function getReserveDelayMs(gauge: BatteryGauge | undefined, onBatteryMs: 
  * Counts the runtime down from the last reading that moved, so that a stuck or silent UPS gains no time. Returns
  * undefined if the readings give no runtime.
  */
-export function assessBattery(usage: OutageBatteryUsage | undefined, now: Instant): BatteryOutlook | undefined {
+export function assessBattery(
+  usage: OutageBatteryUsage | undefined,
+  now: Instant,
+  isSilent = false,
+): BatteryOutlook | undefined {
   const gauge = usage?.gauge
   if (usage === undefined || gauge === undefined) return undefined
   const { afterMs, chargePercent = 0, runtimeMs = deriveRuntimeMs(gauge, chargePercent) } = gauge.latest
@@ -95,6 +101,7 @@ export function assessBattery(usage: OutageBatteryUsage | undefined, now: Instan
     usableMs: totalMs - spentMs - (capacityMs * RESERVE_PERCENT) / 100,
     firstThirdMs: totalMs / 3 - spentMs,
     isStuck: spentMs - afterMs >= STUCK_MS,
+    stuckInMs: isSilent ? afterMs + STUCK_MS - spentMs : Number.POSITIVE_INFINITY,
   }
 }
 

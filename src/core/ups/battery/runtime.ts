@@ -60,6 +60,8 @@ export type BatteryStatus = {
   readonly chargePercent?: number
   readonly runtimeMs?: number
   readonly isLow: boolean
+  /** Whether the charge is only the last that is known, because no UPS responds. */
+  readonly isSilent: boolean
   /** Set if the plan goes by the battery, and the readings give a runtime. */
   readonly outlook?: BatteryOutlook
   /** The time until the reserve may stop anything, or 0 if it may already. */
@@ -100,6 +102,7 @@ export function computeHostBattery(
     chargePercent,
     runtimeMs,
     isLow: isRedundant ? batteries.every(({ isLow }) => isLow) : batteries.some(({ isLow }) => isLow),
+    isSilent: batteries.every(({ isSilent }) => isSilent),
     outlook: policy.timing === 'battery' ? chooseOutlook(batteries, isRedundant) : undefined,
     reserveDelayMs: isRedundant ? Math.max(...delaysMs) : Math.min(...delaysMs),
   }
@@ -110,7 +113,8 @@ function chooseOutlook(batteries: readonly BatteryStatus[], isRedundant: boolean
   const outlooks = batteries.flatMap(({ outlook }) => outlook ?? []).sort((a, b) => a.usableMs - b.usableMs)
   if (isRedundant) return outlooks.at(-1)
   const [worst] = outlooks
-  return worst && { ...worst, isStuck: batteries.some(({ outlook }) => outlook?.isStuck !== false) }
+  const isStuck = batteries.some(({ outlook }) => outlook?.isStuck !== false)
+  return worst && { ...worst, isStuck, stuckInMs: Math.min(...outlooks.map(({ stuckInMs }) => stuckInMs)) }
 }
 
 function isUpsDeliveringPower(state: State, policy: UpsPolicy, name: string, now: Instant): boolean {
@@ -149,7 +153,8 @@ function computeUpsBattery(
     chargePercent: lastReading.chargePercent,
     runtimeMs,
     isLow: row.low,
-    outlook: assessBattery(usage, now),
+    isSilent: !isFresh,
+    outlook: assessBattery(usage, now, !isFresh),
     reserveDelayMs: isFresh ? getReserveDelayMs(usage?.gauge, onBatteryMs, runtimeMs) : 0,
   }
 }

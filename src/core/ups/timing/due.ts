@@ -37,22 +37,55 @@ export type StageTimingInput = {
   readonly now: Instant
 }
 
-/** Returns why a stage is due for this host, or undefined if it is not due or the host is not on battery. */
-export function findStageStartReason(input: StageTimingInput, index: number): StageStartReason | undefined {
+/**
+ * One of the conditions that begin a stage. The plan acts on `reason` and every countdown prints `inMs`, so the two
+ * cannot disagree.
+ */
+type Trigger = {
+  /** The time until the condition holds if the load stays the same, or infinity if the readings do not tell. */
+  readonly inMs: number
+  /** Set if the condition holds now. */
+  readonly reason?: StageStartReason
+}
+
+const NEVER: Trigger = { inMs: Number.POSITIVE_INFINITY }
+
+function createTrigger(
+  triggerCode: StageStartReason['triggerCode'],
+  inMs: number,
+  describe: () => string,
+  isDue = inMs <= 0,
+): Trigger {
+  return { inMs, reason: isDue ? { triggerCode, sentence: describe() } : undefined }
+}
+
+/** Combines triggers. If several are due, the first gives the reason. */
+function chooseEarliest(...triggers: readonly Trigger[]): Trigger {
+  return {
+    inMs: Math.min(...triggers.map(({ inMs }) => inMs)),
+    reason: triggers.find(({ reason }) => reason !== undefined)?.reason,
+  }
+}
+
+/** Decides whether a stage is due for this host, or when it will be. Returns undefined if the host is not on battery. */
+function decideStageStart(input: StageTimingInput, index: number): Trigger | undefined {
   const { outage, host, policy, state, now } = input
   const stage = outage.stages[index]
   const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
   const urgency = findUrgentShutdownReason(state, policy, outage, host.hostPlan, now)
-  if (urgency !== undefined) return urgency
+  if (urgency !== undefined) return { inMs: 0, reason: urgency }
   if (stage === undefined || battery === undefined) return undefined
-  return (
-    checkStageThresholds(outage, stage, battery) ??
-    checkReserve(input, index, battery) ??
-    checkRuntimeBudget(input, index, battery) ??
-    checkLowMark(input, index, battery) ??
-    checkKeptHosts(input, index) ??
-    checkHaRelease(input, index, battery)
+  const { inMs, reason } = chooseEarliest(
+    checkTime(outage, stage, battery),
+    checkBattery(input, index, battery),
+    checkHaRelease(input, index, battery),
   )
+  return { inMs: reason === undefined ? inMs : 0, reason }
+}
+
+/** Returns why a stage is due for this host, or undefined if it is not due or the host is not on battery. */
+export function findStageStartReason(input: StageTimingInput, index: number): StageStartReason | undefined {
+  return decideStageStart(input, index)?.reason
 }
 
 /**
@@ -70,29 +103,55 @@ export function stageTriggerMs(
   return hasLastTime(plan, plans) ? undefined : Math.max(afterMs, onBatteryMs + outlook.firstThirdMs)
 }
 
-function checkStageThresholds(
-  outage: PowerOutage,
-  stage: StageProgress,
-  battery: BatteryStatus,
-): StageStartReason | undefined {
-  const { plan } = stage
-  const { onBatteryMs, chargePercent, runtimeMs } = battery
-  if (onBatteryMs >= (stageTriggerMs(outage, stage, battery) ?? Number.POSITIVE_INFINITY)) {
-    return { triggerCode: 'time', sentence: `on battery for ${formatDurationText(onBatteryMs)}` }
-  }
-  if (plan.chargeBelowPercent !== undefined && chargePercent !== undefined && chargePercent < plan.chargeBelowPercent) {
-    return { triggerCode: 'charge', sentence: `${Math.round(chargePercent)} % charge left` }
-  }
-  if (plan.runtimeBelowMs !== undefined && runtimeMs !== undefined && runtimeMs < plan.runtimeBelowMs) {
-    return { triggerCode: 'runtime', sentence: `${formatDurationText(runtimeMs)} of runtime left` }
-  }
-  return undefined
+/** The readings of a UPS that is not responding will get stuck, and the stage then falls back to its own time. */
+function checkTime(outage: PowerOutage, stage: StageProgress, battery: BatteryStatus): Trigger {
+  const { onBatteryMs, outlook } = battery
+  const msUntilTime = (status: BatteryStatus) =>
+    (stageTriggerMs(outage, stage, status) ?? Number.POSITIVE_INFINITY) - onBatteryMs
+  const inMs = msUntilTime(battery)
+  const fallbackInMs =
+    outlook === undefined
+      ? inMs
+      : Math.max(outlook.stuckInMs, msUntilTime({ ...battery, outlook: { ...outlook, isStuck: true } }))
+  const describe = () => `on battery for ${formatDurationText(onBatteryMs)}`
+  return createTrigger('time', Math.min(inMs, fallbackInMs), describe, inMs <= 0)
 }
 
-/** Checks whether the stage must begin now to finish before only the reserve of the battery is left. */
-function checkReserve(input: StageTimingInput, index: number, battery: BatteryStatus): StageStartReason | undefined {
-  if (msUntilReserveTrigger(battery, () => estimateRemainingStages(input, index)) > 0) return undefined
-  return { triggerCode: 'budget', sentence: `the last ${RESERVE_PERCENT} % of the battery are kept in reserve` }
+/** Checks the stage's own thresholds, and whether just enough runtime is left to finish the shutdown. */
+function checkBattery(input: StageTimingInput, index: number, battery: BatteryStatus): Trigger {
+  const stage = input.outage.stages[index]
+  return chooseEarliest(
+    stage === undefined ? NEVER : checkThresholds(stage, battery),
+    checkReserve(input, index, battery),
+    checkRuntimeBudget(input, index, battery),
+    checkLowMark(input, index, battery),
+    checkKeptHosts(input, index),
+  )
+}
+
+function checkThresholds({ plan }: StageProgress, battery: BatteryStatus): Trigger {
+  return chooseEarliest(checkCharge(plan.chargeBelowPercent, battery), checkRuntime(plan.runtimeBelowMs, battery))
+}
+
+function checkCharge(belowPercent: number | undefined, { chargePercent, runtimeMs, isSilent }: BatteryStatus): Trigger {
+  if (belowPercent === undefined || chargePercent === undefined) return NEVER
+  // The last known charge does not fall.
+  if (isSilent && chargePercent > belowPercent) return NEVER
+  const inMs =
+    runtimeMs === undefined || chargePercent === 0 ? NEVER.inMs : runtimeMs - (runtimeMs * belowPercent) / chargePercent
+  return createTrigger('charge', inMs, () => `${Math.round(chargePercent)} % charge left`, chargePercent < belowPercent)
+}
+
+function checkRuntime(belowMs: number | undefined, { runtimeMs }: BatteryStatus): Trigger {
+  if (belowMs === undefined || runtimeMs === undefined) return NEVER
+  const describe = () => `${formatDurationText(runtimeMs)} of runtime left`
+  return createTrigger('runtime', runtimeMs - belowMs, describe, runtimeMs < belowMs)
+}
+
+/** Checks when the stage must begin to finish before only the reserve of the battery is left. */
+function checkReserve(input: StageTimingInput, index: number, battery: BatteryStatus): Trigger {
+  const inMs = msUntilReserveTrigger(battery, () => estimateRemainingStages(input, index))
+  return createTrigger('budget', inMs, () => `the last ${RESERVE_PERCENT} % of the battery are kept in reserve`)
 }
 
 function msUntilReserveTrigger(battery: BatteryStatus, estimate: () => StagesEstimate): number {
@@ -112,46 +171,37 @@ function msUntilTrigger(battery: BatteryStatus, leftMs: number, { usualMs, requi
 }
 
 /**
- * Checks whether HA must begin to release the node watchdogs now. A node that stays up needs others for quorum until
- * then, and those have to be off before the reserve. A stage that begins for this reason stops nothing yet.
+ * Checks when HA must begin to release the node watchdogs. A node that stays up needs others for quorum until then, and
+ * those have to be off before the reserve. A stage that begins for this reason stops nothing yet.
  */
-function checkHaRelease(input: StageTimingInput, index: number, battery: BatteryStatus): StageStartReason | undefined {
+function checkHaRelease(input: StageTimingInput, index: number, battery: BatteryStatus): Trigger {
   const { state, policy, host } = input
   const { outlook, reserveDelayMs, runtimeMs = Number.POSITIVE_INFINITY } = battery
-  if (outlook === undefined || reserveDelayMs > 0 || findRemaining(state) === undefined) return undefined
+  if (outlook === undefined || findRemaining(state) === undefined) return NEVER
   const waitMs = remainingLrmWaitMs(input, index)
   const needMs = HA_RELEASE_MS + waitMs + estimateHostShutdown(state, policy, host.hostPlan).nodeMs
-  if (waitMs === 0 || outlook.usableMs > needMs || runtimeMs < needMs) return undefined
-  return { triggerCode: 'budget', sentence: `HA takes ${formatDurationText(waitMs)} to release the node watchdogs` }
+  const inMs = Math.max(reserveDelayMs, outlook.usableMs - needMs)
+  if (waitMs === 0 || runtimeMs - inMs < needMs) return NEVER
+  return createTrigger('budget', inMs, () => `HA takes ${formatDurationText(waitMs)} to release the node watchdogs`)
 }
 
-/**
- * Checks whether the stage must begin now for the shutdown to finish before the battery runs out. If so, returns the
- * reason to report.
- */
-function checkRuntimeBudget(
-  input: StageTimingInput,
-  index: number,
-  battery: BatteryStatus,
-): StageStartReason | undefined {
+/** Checks when the stage must begin for the shutdown to finish before the battery runs out. */
+function checkRuntimeBudget(input: StageTimingInput, index: number, battery: BatteryStatus): Trigger {
   const { runtimeMs } = battery
-  if (runtimeMs === undefined) return undefined
+  if (runtimeMs === undefined) return NEVER
   const { marginMs } = input.policy
   const needMs = estimateRemainingStages(input, index).requiredMs
   const waitMs = remainingLrmWaitMs(input, index)
   // Begin the stage early so that HA has time to release the node watchdogs. If the battery is too low for that, the
   // nodes shut down together without waiting for HA.
-  const isInEarlyStartWindow =
-    runtimeMs >= needMs + waitMs && runtimeMs <= needMs + waitMs + Math.max(marginMs, MIN_EARLY_START_WINDOW_MS)
-  if (msUntilRuntimeTrigger(input, index, battery) > 0 && (waitMs === 0 || !isInEarlyStartWindow)) return undefined
-  const haClause =
-    waitMs === 0 || !isInEarlyStartWindow
-      ? ''
-      : `, HA takes ${formatDurationText(waitMs)} to release the node watchdogs`
-  return {
-    triggerCode: 'budget',
-    sentence: `${formatDurationText(runtimeMs)} of runtime left${haClause}, and shutting everything down takes ${formatDurationText(needMs)} plus a margin of ${formatDurationText(marginMs)}`,
-  }
+  const earlyStartInMs =
+    waitMs > 0 && runtimeMs >= needMs + waitMs
+      ? runtimeMs - (needMs + waitMs + Math.max(marginMs, MIN_EARLY_START_WINDOW_MS))
+      : NEVER.inMs
+  return createTrigger('budget', Math.min(earlyStartInMs, msUntilRuntimeTrigger(input, index, battery)), () => {
+    const haClause = earlyStartInMs > 0 ? '' : `, HA takes ${formatDurationText(waitMs)} to release the node watchdogs`
+    return `${formatDurationText(runtimeMs)} of runtime left${haClause}, and shutting everything down takes ${formatDurationText(needMs)} plus a margin of ${formatDurationText(marginMs)}`
+  })
 }
 
 /** Returns how long a stage can wait and still finish, with the margin, before the battery is empty. */
@@ -162,41 +212,32 @@ function msUntilRuntimeTrigger(input: StageTimingInput, index: number, battery: 
 }
 
 /**
- * Checks whether the stage must begin now to finish before the UPS reports a low battery. That matters if the watchdog
- * stays up, because upsmon then cuts the power. Without a runtime, half of the charge above the low mark may be used.
+ * Checks when the stage must begin to finish before the UPS reports a low battery. That matters if the watchdog stays
+ * up, because upsmon then cuts the power. Without a runtime, half of the charge above the low mark may be used.
  */
-function checkLowMark(input: StageTimingInput, index: number, battery: BatteryStatus): StageStartReason | undefined {
-  const { state, host } = input
-  if (findRemaining(state) === undefined) return undefined
-  const { runtimeMs, chargePercent = 100 } = battery
-  const isDue =
-    runtimeMs === undefined
-      ? chargePercent <= (100 + lowMarkChargePercent(state, host.hostPlan)) / 2
-      : msUntilLowMarkTrigger(input, index, battery) <= 0
-  if (!isDue) return undefined
-  const left =
-    runtimeMs === undefined ? `${Math.round(chargePercent)} % charge` : `${formatDurationText(runtimeMs)} of runtime`
-  return { triggerCode: 'budget', sentence: `${left} left, and the guests must be off before the battery is low` }
-}
-
-/** Returns how long a stage can wait and still finish before the low mark, or infinity if nothing stays up until then. */
-function msUntilLowMarkTrigger(input: StageTimingInput, index: number, battery: BatteryStatus): number {
+function checkLowMark(input: StageTimingInput, index: number, battery: BatteryStatus): Trigger {
   const { state, policy, host } = input
   const remaining = findRemaining(state)
-  if (remaining === undefined || battery.runtimeMs === undefined) return Number.POSITIVE_INFINITY
+  if (remaining === undefined) return NEVER
+  const { runtimeMs, chargePercent = 100 } = battery
+  const describe = (left: string) => `${left} left, and the guests must be off before the battery is low`
+  if (runtimeMs === undefined) {
+    const isDue = chargePercent <= (100 + lowMarkChargePercent(state, host.hostPlan)) / 2
+    return createTrigger('budget', NEVER.inMs, () => describe(`${Math.round(chargePercent)} % charge`), isDue)
+  }
   const estimate = estimateRemainingStages(input, index, (other) => sharesUps(other, host), remaining.hosts)
-  const leftMs = battery.runtimeMs - lowMarkRuntimeMs(state, host.hostPlan, battery)
-  return msUntilTrigger(battery, leftMs - policy.marginMs, estimate)
+  const leftMs = runtimeMs - lowMarkRuntimeMs(state, host.hostPlan, battery)
+  const inMs = msUntilTrigger(battery, leftMs - policy.marginMs, estimate)
+  return createTrigger('budget', inMs, () => describe(`${formatDurationText(runtimeMs)} of runtime`))
 }
 
-/** Checks whether the stage must begin now, so that the battery of a host that is kept for last is large enough. */
-function checkKeptHosts(input: StageTimingInput, index: number): StageStartReason | undefined {
+/** Checks when the stage must begin, so that the battery of a host that is kept for last is large enough. */
+function checkKeptHosts(input: StageTimingInput, index: number): Trigger {
   const kept = findTightestKeptHost(input, index)
-  if (kept === undefined || kept.spareMs > 0) return undefined
-  return {
-    triggerCode: 'budget',
-    sentence: `${kept.host} has to go last, but has only ${formatDurationText(kept.runtimeMs)} of runtime left`,
-  }
+  if (kept === undefined) return NEVER
+  const describe = () =>
+    `${kept.host} has to go last, but has only ${formatDurationText(kept.runtimeMs)} of runtime left`
+  return createTrigger('budget', kept.spareMs, describe)
 }
 
 /** Returns the host that is kept for last and has the least runtime to spare once all hosts on battery are off. */
@@ -221,47 +262,6 @@ function findTightestKeptHost(input: StageTimingInput, index: number) {
 }
 
 /**
- * Estimates when a stage will be due, for display only. Returns infinity if the UPS reports too little data for an
- * estimate, and undefined if the host is not on battery.
- */
-function msUntilStageDue(input: StageTimingInput, index: number): number | undefined {
-  if (findStageStartReason(input, index) !== undefined) return 0
-  const { outage, host, policy, state, now } = input
-  const stage = outage.stages[index]
-  const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
-  if (stage === undefined || battery === undefined) return undefined
-  const byTimeMs = (stageTriggerMs(outage, stage, battery) ?? Number.POSITIVE_INFINITY) - battery.onBatteryMs
-  return Math.min(byTimeMs, msUntilBatteryThreshold(input, index, battery))
-}
-
-/**
- * Estimates the time until the battery level triggers a stage. A stage is triggered by its charge or runtime threshold,
- * or when just enough runtime is left to finish the shutdown.
- */
-function msUntilBatteryThreshold(input: StageTimingInput, index: number, battery: BatteryStatus): number {
-  const { chargePercent, runtimeMs } = battery
-  const { outage, policy } = input
-  const plan = outage.stages[index]?.plan
-  const spareMs = Math.min(
-    findTightestKeptHost(input, index)?.spareMs ?? Number.POSITIVE_INFINITY,
-    msUntilReserveTrigger(battery, () => estimateRemainingStages(input, index)),
-  )
-  if (plan === undefined || runtimeMs === undefined) return spareMs
-  const needMs = estimateRemainingStages(input, index).requiredMs
-  const waitMs = remainingLrmWaitMs(input, index)
-  const dueAtRuntimeMs = Math.max(
-    plan.runtimeBelowMs ?? 0,
-    chargePercent ? (runtimeMs * (plan.chargeBelowPercent ?? 0)) / chargePercent : 0,
-    runtimeMs - msUntilRuntimeTrigger(input, index, battery),
-    waitMs > 0 && runtimeMs >= needMs + waitMs
-      ? needMs + waitMs + Math.max(policy.marginMs, MIN_EARLY_START_WINDOW_MS)
-      : 0,
-  )
-  const lowMarkMs = msUntilLowMarkTrigger(input, index, battery)
-  return Math.min(spareMs, lowMarkMs, runtimeMs - dueAtRuntimeMs)
-}
-
-/**
  * Returns how long a stage can still be postponed, or 0 if the runtime is unknown. The shutdown must finish before the
  * UPS reports a low battery, because upsmon then forces a shutdown and cuts the power.
  */
@@ -274,7 +274,7 @@ export function spareRuntimeMs(input: StageTimingInput, index: number): number {
     estimateRemainingStages(input, index).requiredMs +
     remainingLrmWaitMs(input, index) +
     policy.marginMs
-  return Math.min(battery.runtimeMs - reservedMs, msUntilBatteryThreshold(input, index, battery))
+  return Math.min(battery.runtimeMs - reservedMs, checkBattery(input, index, battery).inMs)
 }
 
 /**
@@ -304,7 +304,7 @@ export function upcomingStages(state: State, outage: PowerOutage, now: Instant):
     )
     const due = [...hostByGroup.values()].flatMap((host) => {
       const input = { state, policy, outage, host, now }
-      const inMs = msUntilStageDue(input, index)
+      const inMs = decideStageStart(input, index)?.inMs
       return inMs === undefined ? [] : [{ question: input, inMs }]
     })
     if (due.length === 0) return []
@@ -325,10 +325,10 @@ function hasWorkLeft(state: State, { guests }: PowerOutage, { host, step }: Host
 export function hasNoSpareRuntime(input: StageTimingInput, index: number): boolean {
   const { state, policy, outage, host, now } = input
   if (findUrgentShutdownReason(state, policy, outage, host.hostPlan, now) !== undefined) return true
-  if (checkKeptHosts(input, index) !== undefined) return true
+  if (checkKeptHosts(input, index).reason !== undefined) return true
   const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
   if (battery === undefined) return false
-  if ((checkReserve(input, index, battery) ?? checkLowMark(input, index, battery)) !== undefined) return true
+  if (chooseEarliest(checkReserve(input, index, battery), checkLowMark(input, index, battery)).reason) return true
   return msUntilRuntimeTrigger(input, index, battery) <= 0
 }
 
@@ -337,9 +337,8 @@ export function isDueRegardlessOfHa(input: StageTimingInput): boolean {
   const { state, policy, outage, host, now } = input
   const stage = outage.stages[host.stage]
   const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
-  if (stage !== undefined && battery !== undefined && checkStageThresholds(outage, stage, battery) !== undefined)
-    return true
-  return hasNoSpareRuntime(input, host.stage)
+  const own = stage && battery && chooseEarliest(checkTime(outage, stage, battery), checkThresholds(stage, battery))
+  return own?.reason !== undefined || hasNoSpareRuntime(input, host.stage)
 }
 
 function remainingLrmWaitMs({ state, outage, host, now }: StageTimingInput, index: number): number {
