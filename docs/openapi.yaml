@@ -378,7 +378,7 @@ paths:
         - name: host
           in: query
           required: false
-          description: return only events for this host
+          description: return only events for this host and the guests that are on it
           schema: { type: string, maxLength: 255 }
         - name: code
           in: query
@@ -464,7 +464,7 @@ paths:
         - name: host
           in: query
           required: false
-          description: return only events for this host
+          description: return only events for this host and the guests that are on it
           schema: { type: string, maxLength: 255 }
         - name: code
           in: query
@@ -5110,6 +5110,7 @@ components:
         overLimit: { type: boolean }
         protected: { type: boolean, description: "whether the outlet can only be switched manually, with --protected" }
         read: { description: when the outlet’s state was last read, $ref: "#/components/schemas/Past" }
+        stale: { description: "set if the device is not responding, so `state` and `watts` are old", type: boolean }
         offByUs: { type: boolean, description: whether the watchdog turned the outlet off and must turn it on again }
         deviceTimer: { description: when the device’s built-in timer will turn the outlet on, $ref: "#/components/schemas/Future" }
         offByPersonSince: { $ref: "#/components/schemas/Past" }

@@ -234,6 +234,8 @@ export type ProblemReport = Pick<ProblemRow, 'tone' | 'title' | 'link'> & {
   /** The ID of the problem's row, until it has ended. A later problem may have the same ID. */
   readonly id?: string
   readonly ended?: ServerTimeMs
+  /** Set if the problem has had its ending. One of its alerts, such as that about a reboot, may still be listed. */
+  readonly isClosed?: true
   readonly lines: readonly string[]
   readonly timeline: readonly TimelineRow[]
   /** Says which channel got the newest post, and why that was as loud as it was. */

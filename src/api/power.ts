@@ -22,6 +22,7 @@ export const outletSchema = z.object({
   overLimit: z.boolean(),
   protected: z.boolean().describe('whether the outlet can only be switched manually, with --protected'),
   read: pastTimeSchema.optional().describe('when the outlet’s state was last read'),
+  stale: z.boolean().optional().describe('set if the device is not responding, so `state` and `watts` are old'),
   offByUs: z.boolean().describe('whether the watchdog turned the outlet off and must turn it on again'),
   deviceTimer: futureTimeSchema.optional().describe('when the device’s built-in timer will turn the outlet on'),
   offByPersonSince: pastTimeSchema.optional(),

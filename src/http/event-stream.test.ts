@@ -1,7 +1,9 @@
 import { type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { healthyViews } from '../../test/faces/cluster-situation.ts'
+import { FakeCluster } from '../../test/faces/fake-cluster.ts'
 import { call, startTestServer, type TestServer, until } from '../../test/faces/serving.ts'
-import { eventSchema } from '../api/events.ts'
+import { eventListSchema, eventSchema } from '../api/events.ts'
 
 let served: TestServer
 const open: ClientRequest[] = []
@@ -101,4 +103,17 @@ describe('the event stream', () => {
     await until(() => served.daemon.listeners === 65)
     expect(await call(served.socketPath, 'GET', '/api/v1/events/stream')).toMatchObject({ status: 429 })
   })
+})
+
+it('the events of a host include those of the guests on it, in the history and in the stream', async () => {
+  const cluster = new FakeCluster(healthyViews())
+  served.daemon.watched = [cluster]
+  const { seen } = await follow('?host=pve2')
+  for (const guest of ['qemu/100', 'qemu/102'])
+    served.daemon.report('guest-hung', `${guest} hangs.`, { facts: { guest: `${cluster.cluster}/${guest}` } })
+  served.daemon.report('host-up', 'pve2 responds.', { host: 'pve2' })
+  await until(() => seen.includes('pve2 responds.'))
+  expect(seen).toEqual(['qemu/102 hangs.', 'pve2 responds.'])
+  const { events } = eventListSchema.parse(await (await fetch(`${served.url}/api/v1/events?host=pve2`)).json())
+  expect(events.map(({ sentence }) => sentence)).toEqual(seen)
 })

@@ -12,6 +12,8 @@ export type StoredEvent = Event & { readonly id: number }
  */
 export type EventQuery = {
   readonly host?: string
+  /** The guests, such as `main/qemu/100`, whose events count as those of `host`. */
+  readonly hostGuests?: readonly string[]
   readonly code?: string
   readonly severity?: Severity
   readonly operation?: string
@@ -27,8 +29,11 @@ export type EventQuery = {
 
 export const MAX_PAGE_SIZE = 10_000
 
+/** One row with corrupt facts must not fail the whole query. */
+const HOST_OR_GUEST_CONDITION =
+  "(host = ? or iif(json_valid(facts), facts ->> 'guest', null) in (select value from json_each(?)))"
+
 const FILTER_CONDITIONS = {
-  host: 'host = ?',
   code: 'code = ?',
   severity: 'severity = ?',
   operation: 'operation = ?',
@@ -42,6 +47,14 @@ const FILTER_CONDITIONS = {
 export function readEvents(database: DatabaseSync, query: EventQuery): StoredEvent[] {
   const conditions: string[] = []
   const values: SQLInputValue[] = []
+  const { host, hostGuests = [] } = query
+  if (host !== undefined && hostGuests.length === 0) {
+    conditions.push('host = ?')
+    values.push(host)
+  } else if (host !== undefined) {
+    conditions.push(HOST_OR_GUEST_CONDITION)
+    values.push(host, JSON.stringify(hostGuests))
+  }
   for (const [field, condition] of Object.entries(FILTER_CONDITIONS)) {
     const value = query[field as keyof typeof FILTER_CONDITIONS]
     if (value === undefined) continue

@@ -71,7 +71,9 @@ export class FakeDaemon implements Daemon {
   events(query: EventQuery): readonly StoredEvent[] {
     const matching = this.history.filter(
       (event) =>
-        (query.host === undefined || event.host === query.host) &&
+        (query.host === undefined ||
+          event.host === query.host ||
+          query.hostGuests?.includes(event.facts?.guest ?? '')) &&
         (query.code === undefined || event.code === query.code) &&
         (query.operation === undefined || event.operation === query.operation) &&
         (query.sinceWallMs === undefined || event.at.wallMs >= query.sinceWallMs) &&

@@ -113,6 +113,7 @@ test('a link still opens its own outage days later, while the same host is down 
   expect(bench.store.transact((rows) => readRecords(rows).length)).toMatchObject({ value: 1 })
   expect(await open(id)).toMatchObject({
     id: undefined,
+    isClosed: true,
     tone: 'ok',
     title: expect.stringMatching(/^pve2 is back after/),
     lines: expect.arrayContaining(['It was power-cycled once.']),

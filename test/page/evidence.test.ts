@@ -5,7 +5,7 @@ import { parseSupportFile } from '../../src/api/support-file.ts'
 import { replayDecision } from '../../src/core/support/replay.ts'
 import { accessibilityProblems } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
-import { button, card, dialog, headline, link, shows, useSite } from './visits.ts'
+import { act, button, card, dialog, headline, link, shows, useSite } from './visits.ts'
 
 const DOWNLOAD = 'Download a support file'
 
@@ -87,4 +87,23 @@ test('the screen of an alert sets off a command, and does not show its backticks
   await page.locator('summary', { hasText: title }).click()
   const description = page.locator('details p.prose', { hasText: 'proxmox check' })
   expect(await description.textContent()).toBe('Run proxmox-watchdog proxmox check first.')
+})
+
+test('the link of an all-clear shows the ending, even while the alert about the reboot is still listed', async () => {
+  const findReboot = () =>
+    site()
+      .daemon.alerting?.list({ status: 'firing', limit: 100 })
+      .find(({ labels }) => labels.alertname === 'PveNodeRebooted')
+  const findEnding = () => site().daemon.alerting?.getProblems?.(findReboot()?.id ?? 0).records.at(-1)?.ending
+  await site().runUntil(() => findEnding() !== undefined)
+  const page = await visit(`#/alerts/${findReboot()?.id}`, { as: 'admin' })
+  await shows(headline(page), findEnding()?.title ?? 'no ending')
+  expect(await button(card(page, 'Problem'), /Acknowledge|Silence/).count()).toBe(0)
+})
+
+test('the audit drops a finding once its button has fixed it', async () => {
+  const page = await visit('#/audit', { as: 'admin' })
+  const finding = page.getByRole('article').filter({ hasText: 'Notifications have not been tested recently' })
+  await act(finding, 'Run a drill')
+  await finding.waitFor({ state: 'detached' })
 })

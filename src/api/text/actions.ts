@@ -15,13 +15,16 @@ export function describeAffectedOutlets(
   goal: PowerActionKind,
 ): string[] {
   const outlets = allOutlets.filter(({ level }) => (level ?? 0) === 0 || allOutlets.length === 1)
-  const lines = outlets.map(
-    (outlet) =>
-      `Outlet ${formatOutletName(outlet)}${outletLabelSuffix(outlet)} is ${[outlet.state, formatWatts(outlet.watts)].filter((part) => part !== '').join(', ')}.`,
-  )
+  const lines = outlets.map(describeOutlet)
   if (host === undefined) return lines
   if (outlets.length === 0) return [`${host.name} (${host.address}) is ${host.verdict} and has no outlet configured.`]
   return [...lines, ...describeAffectedHost(host, goal)]
+}
+
+function describeOutlet(outlet: Outlet): string {
+  const name = `Outlet ${formatOutletName(outlet)}${outletLabelSuffix(outlet)}`
+  if (outlet.stale && outlet.state !== 'unknown') return `${name} was ${outlet.state} when its device last responded.`
+  return `${name} is ${[outlet.state, formatWatts(outlet.watts)].filter((part) => part !== '').join(', ')}.`
 }
 
 /** Describes a host that a power action will affect. Adds a warning if the action cuts power to a responding host. */

@@ -1,6 +1,6 @@
 import type { HostReport } from '../status.ts'
 import { formatCount, formatDurationText, formatTimeUntil } from './format.ts'
-import { formatOutletName, formatOutletNotes, formatWatts } from './power.ts'
+import { formatOutletName, formatOutletNotes, formatOutletState, formatWatts } from './power.ts'
 import { describeRecoveryProof } from './recovery-proof.ts'
 
 export const PROBE_RESULT_LABELS = { life: 'ok', silence: 'no reply', 'probe-broken': 'probe broken' } as const
@@ -24,7 +24,8 @@ export function describeHostPower({ host }: HostReport, separator = '  '): strin
   if (host.watchedOnly) return ['This host has no power device, so it is only monitored.']
   const lines = host.outlets.map((outlet) => {
     const level = (outlet.level ?? 0) === 0 ? '' : `(fallback ${outlet.level})`
-    const parts = [formatOutletName(outlet), outlet.state, formatWatts(outlet.watts), level, formatOutletNotes(outlet)]
+    const reading = outlet.stale ? 'its device is not responding' : formatWatts(outlet.watts)
+    const parts = [formatOutletName(outlet), formatOutletState(outlet), reading, level, formatOutletNotes(outlet)]
     return parts.filter((part) => part !== '').join(separator)
   })
   lines.push(...describePowerCycleCounts(host))

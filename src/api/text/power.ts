@@ -10,6 +10,11 @@ export function formatWatts(value: number | undefined): string {
   return value === undefined ? '' : `${value.toFixed(1)} W`
 }
 
+/** Returns the state of an outlet, such as `on`, or `was on` if its device is not responding. */
+export function formatOutletState({ state, stale }: Pick<Outlet, 'state' | 'stale'>): string {
+  return stale && state !== 'unknown' ? `was ${state}` : state
+}
+
 /** Returns the notes to display next to the state of an outlet. */
 export function formatOutletNotes(outlet: Outlet): string {
   const notes = [

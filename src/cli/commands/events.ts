@@ -20,7 +20,10 @@ const RETRY_MS = 1_000
 export function eventsCommand(cli: Cli): Command {
   return new Command('events')
     .description('show the event history, even while the watchdog is stopped')
-    .option('--host <host>', 'only for this host, including the disks, pools and cluster membership of its node')
+    .option(
+      '--host <host>',
+      'only for this host, including the disks, pools and cluster membership of its node, and its guests',
+    )
     .option('--code <code>', 'only events with this code, such as cycle-begun (see docs/codes.md)')
     .option(
       '--since <time>',
@@ -75,6 +78,8 @@ async function readStoredEvents(
   })
   if (!stored.ok) return stored
   cli.terminal.err('The watchdog is not running, so the events are read from its state file.')
+  if (query.host !== undefined)
+    cli.terminal.err('The events of the host’s guests are listed only while the watchdog runs.')
   return { ok: true, value: toEventsView(stored.events) }
 }
 

@@ -4,7 +4,13 @@ import type { RiskResponse } from '../../api/risks.ts'
 import type { Host, Status, StatusResponse } from '../../api/status.ts'
 import { appendDeadline, formatDurationText } from '../../api/text/format.ts'
 import { describeInstances } from '../../api/text/pair.ts'
-import { describePowerRequests, formatOutletName, formatOutletNotes, formatWatts } from '../../api/text/power.ts'
+import {
+  describePowerRequests,
+  formatOutletName,
+  formatOutletNotes,
+  formatOutletState,
+  formatWatts,
+} from '../../api/text/power.ts'
 import { describePresence } from '../../api/text/presence.ts'
 import { formatRisk, listOpenRisks, MAX_SHOWN_RISKS } from '../../api/text/risks.ts'
 import {
@@ -218,7 +224,7 @@ function renderHostTable(status: Status, canvas: Canvas): string[] {
     host.since === undefined ? '' : formatDurationText(host.since.agoMs),
     host.failures === 0 ? '' : { text: String(host.failures), style: 'yellow' },
     cycleCountCell(host),
-    host.outlets.map((outlet) => `${formatOutletName(outlet)} ${outlet.state}`).join(', '),
+    host.outlets.map((outlet) => `${formatOutletName(outlet)} ${formatOutletState(outlet)}`).join(', '),
     powerCell(host),
     host.recoveryProof === undefined ? '' : `${formatDurationText(host.recoveryProof.proved.agoMs)} ago`,
   ])

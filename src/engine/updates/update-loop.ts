@@ -39,6 +39,7 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
   readonly #closing = new AbortController()
   #sleepAbort = new AbortController()
   #loopPromise: Promise<void> | undefined
+  #packagesCheckedWallMs = Number.POSITIVE_INFINITY
   #planInProgress: Promise<UpdatePlanResult> | undefined
   /**
    * The time of the last attempt to start an automatic update. It limits attempts to one per update window, so that a
@@ -151,6 +152,7 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
       // Only the leader polls the hosts, because doing so runs apt on them.
       const isLeader = this.#deps.gate?.getRefusalReason() === undefined
       if (isLeader) await this.#startIfDue()
+      this.#rereadUpdatedPackages()
       const run = activeUpdateRun(state())
       const request = run && isLeader ? nextObservationRequest(state(), run, clock.now()) : undefined
       if (run !== undefined && request !== undefined) {
@@ -163,6 +165,18 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
       if (isLeader) await this.timers.refresh(signal)
       await clock.sleep(isIdle ? IDLE_POLL_INTERVAL_MS : POLL_INTERVAL_MS, this.#sleepAbort.signal)
     }
+  }
+
+  /** The pending updates and the running kernel are polled only hourly, but change when a host has been updated. */
+  #rereadUpdatedPackages(): void {
+    const { state, clock, watches } = this.#deps
+    const sinceWallMs = this.#packagesCheckedWallMs
+    this.#packagesCheckedWallMs = clock.now().wallMs
+    const updated = Object.values(state().updateRuns)
+      .flatMap(({ kind, hosts }) => (kind === 'update' ? hosts : []))
+      .filter(({ result, finishedAt }) => result === 'updated' && finishedAt && finishedAt.wallMs >= sinceWallMs)
+    for (const watch of watches())
+      if (updated.some(({ cluster }) => cluster === watch.cluster)) void watch.refresh(['updates'])
   }
 
   async #startIfDue(): Promise<void> {

@@ -4,7 +4,7 @@ import { HOUR, NOON } from '../../../test/faces/clock.ts'
 import { healthyViews } from '../../../test/faces/cluster-situation.ts'
 import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
-import { healthySiteState, hostNow, POLICY, powerCyclingState } from '../../../test/faces/situation.ts'
+import { healthySiteState, hostNow, POLICY, powerCyclingState, stripNow } from '../../../test/faces/situation.ts'
 import { onBattery } from '../../../test/faces/ups-situation.ts'
 import { night } from '../../../test/sim/power/story.ts'
 import { ManualClock } from '../../../test/support/engine/manual-clock.ts'
@@ -180,4 +180,10 @@ test('a postponement says when the stage will begin, and a pause says that it do
     expect.stringContaining('does not prevent hosts from being shut down'),
   ])
   expect((await preview({ order: 'postpone', forMs: 600_000 })).refused?.code).toBe('no-power-failure')
+})
+
+test('the last reading of an outlet is not given as current while its device is not responding', async () => {
+  const current = healthySiteState({ liveDevices: { strip: stripNow({ reachable: false }) } })
+  const [outlet] = (await preview(cycle('pve2'), current)).will
+  expect(outlet).toMatch(/^Outlet strip\/.* was on when its device last responded\.$/)
 })

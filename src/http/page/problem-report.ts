@@ -109,7 +109,7 @@ function describeState(
   { ending, goneMs, key, members = [] }: Partial<ProblemRecord> = {},
   { name, text, status, startsMs, endsMs = startsMs }: ProblemAlert,
   alerts: readonly ProblemAlert[],
-): Pick<ProblemReport, 'tone' | 'title' | 'lines' | 'ended'> {
+): Pick<ProblemReport, 'tone' | 'title' | 'lines' | 'ended' | 'isClosed'> {
   if (ending !== undefined) {
     const lines = [
       ...ending.lines,
@@ -120,7 +120,7 @@ function describeState(
         .filter((alert) => alert.status === 'firing' && alert.name !== 'PveNodeRebooted')
         .map(({ summary }) => `Still open: ${summary}.`),
     ]
-    return { tone: ending.isClean ? 'ok' : 'warning', title: ending.title, lines, ended: ending.overMs }
+    return { tone: ending.isClean ? 'ok' : 'warning', title: ending.title, lines, ended: ending.overMs, isClosed: true }
   }
   const { title, detail, severity } = cause
   const loaded = members.flatMap(({ id, role }) => alerts.flatMap((alert) => (alert.id === id ? { alert, role } : [])))

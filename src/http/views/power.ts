@@ -96,6 +96,7 @@ function toOutletView(
     overLimit: watts !== undefined && maxWatts !== undefined && watts > maxWatts,
     protected: policy?.protected === true,
     read: mapDefined(reading, (outletReading) => toPastTime(outletReading.at, now)),
+    stale: state.liveDevices[device.name]?.reachable === false || undefined,
     offByUs: progressEntries.some(({ owed }) => owed),
     deviceTimer: mapDefined(
       progressEntries.map(({ leg: progress }) => armedTimerDeadline(progress)).find((at) => at !== undefined),

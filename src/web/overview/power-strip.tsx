@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { DeviceRow, OutletRow } from '../../api/page.ts'
-import { formatOutletName, formatWatts } from '../../api/text/power.ts'
+import { formatOutletName, formatOutletState, formatWatts } from '../../api/text/power.ts'
 import { ActionButton, proposeAction, shouldShowActionButtons } from '../actions/button.tsx'
 import { switchAction } from '../actions/catalog.ts'
 import { Card } from '../parts/card.tsx'
@@ -89,9 +89,7 @@ function OutletTile({ outlet, stale }: { outlet: OutletRow; stale: boolean }) {
       </svg>
       {host === undefined ? <span>{label ?? 'no host'}</span> : <b>{host}</b>}{' '}
       <span class={overLimit ? 'critical toned' : 'dim'}>
-        {stale && state !== 'unknown'
-          ? `was ${state}`
-          : joinWithDots(state, state === 'on' && formatWatts(outlet.watts))}
+        {joinWithDots(formatOutletState({ state, stale }), state === 'on' && !stale && formatWatts(outlet.watts))}
       </span>
     </>
   )

@@ -1,20 +1,23 @@
+import { useEffect } from 'preact/hooks'
 import type { AuditFinding } from '../../api/audit.ts'
 import type { Overview } from '../../api/page.ts'
 import { formatFindingCounts, formatFindingLocation, groupFindings } from '../../api/text/audit.ts'
 import { ActionButton } from '../actions/button.tsx'
+import { answeredActionCount } from '../actions/immediate.tsx'
 import { formatServerAge } from '../data/live.ts'
 import { DefinitionList } from '../parts/card.tsx'
 import { FetchedContent, useFetch } from '../parts/fetch.tsx'
 import { InlineText } from '../parts/text.tsx'
 import { Badge } from '../parts/tone.tsx'
 
-/** The audit screen. An audit inspects every node, so it runs on request and not on a timer. */
+/** The audit screen. An audit inspects every node, so it runs on request and after an action, but not on a timer. */
 export function AuditScreen({ overview }: { overview: Overview }) {
   const audit = useFetch<{ findings: AuditFinding[]; note?: string }>('/api/v1/audit', {
     useLongTimeout: true,
     // An accepted risk is stored as an ignore rule.
     refetchKey: overview.silences.filter(({ ignored }) => ignored).length,
   })
+  useEffect(() => answeredActionCount.subscribe(audit.rerun), [])
   return (
     <>
       <div class="row spread">

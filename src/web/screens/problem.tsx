@@ -62,9 +62,9 @@ export function ProblemScreen({ id, overview }: { id: string; overview: Overview
 }
 
 function ProblemHeadline({ id, report, overview }: { id: number; report: ProblemReport; overview: Overview }) {
-  const { ended, lines, link } = report
-  const problem =
-    overview.problems.find(({ alerts }) => alerts.includes(id)) ?? overview.problems.find((row) => row.id === report.id)
+  const { ended, isClosed, lines, link } = report
+  const rows = isClosed ? [] : overview.problems
+  const problem = rows.find(({ alerts }) => alerts.includes(id)) ?? rows.find((row) => row.id === report.id)
   const { tone, title } = problem ?? report
   return (
     <div class={problem && problem.id === overview.headline.problem ? 'top-problem' : undefined}>
