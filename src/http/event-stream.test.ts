@@ -109,11 +109,11 @@ it('the events of a host include those of the guests on it, in the history and i
   const cluster = new FakeCluster(healthyViews())
   served.daemon.watched = [cluster]
   const { seen } = await follow('?host=pve2')
-  for (const guest of ['qemu/100', 'qemu/102'])
+  for (const guest of ['qemu/100', 'qemu/101'])
     served.daemon.report('guest-hung', `${guest} hangs.`, { facts: { guest: `${cluster.cluster}/${guest}` } })
   served.daemon.report('host-up', 'pve2 responds.', { host: 'pve2' })
   await until(() => seen.includes('pve2 responds.'))
-  expect(seen).toEqual(['qemu/102 hangs.', 'pve2 responds.'])
+  expect(seen).toEqual(['qemu/101 hangs.', 'pve2 responds.'])
   const { events } = eventListSchema.parse(await (await fetch(`${served.url}/api/v1/events?host=pve2`)).json())
   expect(events.map(({ sentence }) => sentence)).toEqual(seen)
 })

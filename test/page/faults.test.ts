@@ -89,6 +89,18 @@ test('a restart of the watchdog is shown, and the page reconnects without losing
   await act(card(page, 'Recovery'), 'Resume')
 })
 
+test('an audit that is left open runs again after a restart of the watchdog, so its risks can be accepted', async () => {
+  const page = await visit('#/audit', { as: 'admin' })
+  const finding = page.getByRole('article').filter({ hasText: 'Notifications have not been tested recently' })
+  await finding.waitFor()
+  await site().stop()
+  const rerun = page.waitForResponse((response) => response.url().endsWith('/api/v1/audit') && response.ok())
+  await site().start()
+  await rerun
+  await act(finding, 'Accept risk')
+  await shows(finding, /Accepted$/)
+})
+
 test('behind a proxy that buffers events, under a sub-path, the page stays current and can act', async () => {
   await using proxy = await ReverseProxy.before(site().url)
   proxy.mode = 'buffering'

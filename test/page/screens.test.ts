@@ -144,6 +144,23 @@ test('the event log is filtered by host and by words', async () => {
   await shows(main(page), 'No events.')
 })
 
+test('the filters of the event log survive a reload, keep offering the other codes, and find a date', async () => {
+  const page = await visit('#/events')
+  const events = main(page).getByRole('listitem')
+  const codes = page.getByRole('combobox', { name: 'Code' })
+  await shows(events, 'pve1')
+  const offered = await codes.getByRole('option').allInnerTexts()
+  const [day = ''] = (await textOf(main(page))).match(/\d{4}-\d\d-\d\d/) ?? []
+  await codes.selectOption('host-up')
+  await shows(events, /^(?!.*started).*host-up/)
+  expect(await codes.getByRole('option').allInnerTexts()).toEqual(expect.arrayContaining(offered))
+  await page.getByRole('combobox', { name: 'Host' }).selectOption('nas')
+  await page.getByLabel('Search').pressSequentially(day)
+  await page.reload()
+  await shows(events, /^(?!.*pve1).*nas.*host-up/)
+  expect([await codes.inputValue(), await page.getByLabel('Search').inputValue()]).toEqual(['host-up', day])
+})
+
 test('a wall display is larger, and offers no actions even to an operator', async () => {
   const page = await visit('', { ...SCREENS.wall, as: 'admin' })
   const fontPx = () =>

@@ -46,9 +46,11 @@ export function describeHostPower({ host }: HostReport, separator = '  '): strin
   return lines
 }
 
-function describePowerCycleCounts({ outage, maxCycles, cyclesInDay }: HostReport['host']): string[] {
+function describePowerCycleCounts(host: HostReport['host']): string[] {
+  const { outage, maxCycles, cyclesInDay } = host
   const dailyCountSuffix = cyclesInDay === 0 ? '' : `, ${cyclesInDay} in 24 hours`
-  if (outage !== undefined) {
+  // A manual cycle does not count, and an outage is remembered for a while after the host has returned.
+  if (outage !== undefined && outage.cycles > 0 && !isHostHealthy(host)) {
     const since = `started ${formatDurationText(outage.started.agoMs)} ago`
     return [`${outage.cycles} of ${maxCycles} power cycles in this outage (${since})${dailyCountSuffix}`]
   }

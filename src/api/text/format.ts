@@ -55,6 +55,11 @@ export function formatPercentage(ratio: number): string {
   return `${value !== 0 && Math.abs(value) < 9.95 ? value.toFixed(1) : Math.round(value)} %`
 }
 
+/** Rounds a fill level down to a whole percent, as the alerts about it do. No alert names a level below a tenth. */
+export function roundFillLevel(ratio: number): number {
+  return ratio < 0.1 ? ratio : Math.floor(ratio * 100 + 1e-9) / 100
+}
+
 /** Formats a used and a total size in the same unit, such as `2.1 of 7.5 GiB`. */
 export function formatUsage(used: number, total: number): string {
   const totalText = formatByteSize(total)

@@ -95,6 +95,8 @@ function describePowerRequest({ goal, purpose, by, ends, reason, runKind = 'upda
   if (purpose === 'ups')
     return `${goal === 'hands-off' ? 'controlled' : `power ${goal} requested`} by the power failure plan${reasonSuffix}`
   if (runKind !== 'update') return `out of service for ${reason} (requested by ${by})`
+  // A power cycle ends long before its request would expire, and has a countdown of its own.
+  if (goal === 'cycle') return `power cycle (requested by ${by}${reasonSuffix})`
   const label = goal === 'hands-off' ? (PAUSE_LABELS_BY_PURPOSE[purpose] ?? purpose) : goal
   // The expiry time is omitted, because a rolling update keeps renewing its request until the update finishes.
   if (purpose === 'update') return `${label} (requested by ${by}${reasonSuffix})`

@@ -1,6 +1,12 @@
 import { BACKUP_STATE_LABELS, type BackupState, type Backups } from '../../api/backups.ts'
 import type { CheckResult } from '../../api/checks.ts'
-import { formatByteSize, formatDurationText, formatLocalTime, formatPercentage } from '../../api/text/format.ts'
+import {
+  formatByteSize,
+  formatDurationText,
+  formatLocalTime,
+  formatPercentage,
+  roundFillLevel,
+} from '../../api/text/format.ts'
 import type { FutureTime, PastTime } from '../../api/values.ts'
 import { formatGuestName } from '../../core/format.ts'
 import { wrap } from '../../core/layout.ts'
@@ -123,7 +129,7 @@ function formatCheckValue({
   bytes,
   timeMs,
 }: Partial<CheckResult['rows'][number]['values'][number]> = {}) {
-  if (ratio !== undefined) return formatPercentage(ratio)
+  if (ratio !== undefined) return formatPercentage(roundFillLevel(ratio))
   if (bytes !== undefined) return formatByteSize(bytes)
   return timeMs === undefined ? text : formatLocalTime(new Date(timeMs).toISOString())
 }

@@ -82,12 +82,12 @@ export const worldReadableSecretRisk: RiskRule = (configuration, { getFileMode }
   return [...new Set(files)].flatMap((file) => {
     if (((getFileMode?.(file) ?? 0) & WORLD_READABLE_BIT) === 0) return []
     const sentence = `The secret in ${file} can be read by every user on this machine.`
-    return [createRisk('secret-readable', sentence, { remedy: `chmod o= ${file}` })]
+    return [createRisk('secret-readable', sentence, { remedy: `Run \`chmod o= ${file}\`.` })]
   })
 }
 
 export const worldWritableConfigRisk: RiskRule = ({ file }, { getFileMode }) => {
   if (file === undefined || ((getFileMode?.(file) ?? 0) & WORLD_WRITABLE_BIT) === 0) return []
   const sentence = `Every user on this machine can write to ${file}, and can therefore cut power to hosts and run programs as the watchdog.`
-  return [createRisk('file-writable', sentence, { remedy: `chmod o-w ${file}` })]
+  return [createRisk('file-writable', sentence, { remedy: `Run \`chmod o-w ${file}\`.` })]
 }

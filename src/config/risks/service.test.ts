@@ -38,10 +38,10 @@ it('every named file that the service cannot read is reported, and an SSH key mu
     canServiceUserRead: (file) => file === SERVICE_CONFIG_FILE,
   })
   expect(found.map(({ remedy }) => remedy)).toEqual([
-    'sudo chgrp proxmox-watchdog /etc/w/token && sudo chmod g+r /etc/w/token',
-    'sudo chown proxmox-watchdog /etc/w/key && sudo chmod 600 /etc/w/key',
-    'sudo chgrp proxmox-watchdog /etc/w/ca.pem && sudo chmod g+r /etc/w/ca.pem',
-    'sudo chgrp proxmox-watchdog /srv/stacks && sudo chmod g+r /srv/stacks',
+    'Run `sudo chgrp proxmox-watchdog /etc/w/token && sudo chmod g+r /etc/w/token`.',
+    'Run `sudo chown proxmox-watchdog /etc/w/key && sudo chmod 600 /etc/w/key`.',
+    'Run `sudo chgrp proxmox-watchdog /etc/w/ca.pem && sudo chmod g+r /etc/w/ca.pem`.',
+    'Run `sudo chgrp proxmox-watchdog /srv/stacks && sudo chmod g+r /srv/stacks`.',
   ])
 })
 

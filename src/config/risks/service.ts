@@ -41,7 +41,7 @@ export const unreadableFileRisk: RiskRule = (configuration, { canServiceUserRead
       ? [`chown proxmox-watchdog ${path}`, `chmod 600 ${path}`]
       : [`chgrp proxmox-watchdog ${path}`, `chmod g+r ${path}`]
     const grantCommand = commands.map((command) => formatRootCommand(command, lacksSudo)).join(' && ')
-    const remedy = isHidden ? `Move it to ${dirname(SERVICE_CONFIG_FILE)}.` : grantCommand
+    const remedy = isHidden ? `Move it to ${dirname(SERVICE_CONFIG_FILE)}.` : `Run \`${grantCommand}\`.`
     return [createRisk('file-out-of-reach', `The service cannot read ${path}.`, { remedy })]
   })
 }

@@ -78,6 +78,8 @@ export type AlertDefinition = Gravity & {
    */
   readonly everyTime?: boolean
   readonly flapDamping?: FlapDamping
+  /** Set if the component that observes the alert also reports an event, which the history then does not repeat. */
+  readonly hasOwnEvent?: boolean
   /** Disables reminders, and the repetition by a new leader. */
   readonly isReportedOnce?: boolean
   /**

@@ -32,6 +32,7 @@ export const GUEST_ALERTS = {
     about: 'guest',
     kind: 'observed',
     means: 'A VM or its QEMU process is hung and is not being reset, or its watchdog device has paused it.',
+    hasOwnEvent: true,
     forMs: 0,
     keepFiringMs: 0,
     summary: (subject, { guestTitle, hang }) => {

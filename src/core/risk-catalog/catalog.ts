@@ -449,7 +449,7 @@ export const RISK_CATALOG = {
       title: 'fping is not installed',
       impact:
         'Without fping, the watchdog falls back to ping, which probes one host at a time and is slow with many hosts.',
-      remedy: 'apt install fping',
+      remedy: 'Run `apt install fping`.',
     },
     'state-on-tmpfs': {
       severity: 'critical',

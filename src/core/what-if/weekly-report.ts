@@ -32,6 +32,7 @@ export const REPORTED_EVENT_CODES = [
   'host-wedged',
   'host-recovered',
   'ups-on-battery',
+  'guest-hung',
   'guest-recovering',
   'guest-watchdog-expired',
   'guest-started',
@@ -399,7 +400,7 @@ function describeEvents(events: WeeklyReportInput['events']): string {
     code === 'ups-on-battery' ? `the power failed on ${day}` : [],
   )
   const otherClauses = events.flatMap(({ code, severity, host, at, day, facts }, index) => {
-    if (code === 'ups-on-battery' || code === 'trouble-observed') return []
+    if (code === 'ups-on-battery' || code === 'trouble-observed' || code === 'guest-hung') return []
     if (code === 'guest-started')
       return SECONDARY_LOSSES.includes(facts?.loss) ? [] : `a failed guest was started on ${day}`
     if (code === 'guest-restarting') return `a guest with a dead application was restarted on ${day}`
@@ -424,7 +425,12 @@ function describeEvents(events: WeeklyReportInput['events']): string {
   const listed = [...latestPower, ...others.slice(latestPower.length - MAX_LISTED_EVENTS)]
   const omittedCount = power.length + others.length - listed.length
   if (listed.length > 0) return [...listed, ...(omittedCount > 0 ? [`and ${omittedCount} more`] : [])].join('; ')
-  const alertCount = events.filter(({ code, severity }) => code === 'trouble-observed' && severity !== 'info').length
+  // One hang has an event for each reason that keeps its VM from being reset.
+  const hangs = new Set(
+    events.flatMap(({ code, day, facts }) => (code === 'guest-hung' ? `${day} ${facts?.guest}` : [])),
+  )
+  const alertCount =
+    hangs.size + events.filter(({ code, severity }) => code === 'trouble-observed' && severity !== 'info').length
   return alertCount === 0
     ? 'no failures were recorded'
     : `${formatCount(alertCount, 'alert')} fired, but no host was seen to fail`

@@ -61,7 +61,7 @@ export function Page() {
     if (currentRoute === initialRoute.current) return
     main.current?.focus({ preventScroll: true })
     scrollTo(0, 0)
-  }, [currentRoute])
+  }, [currentRoute.screen, currentRoute.id])
   useShellHint(main, isKiosk ? undefined : overview?.watchdog.shellHint)
 
   return (
@@ -115,7 +115,7 @@ export function Page() {
  * Renders the current screen inside an error boundary, so that the headline keeps updating if the screen throws an
  * error.
  */
-function Screen({ screen, id, overview }: Route & { overview: Overview }) {
+function Screen({ screen, id, query, overview }: Route & { overview: Overview }) {
   const [error] = useErrorBoundary(reportError)
   if (error)
     return (
@@ -145,7 +145,7 @@ function Screen({ screen, id, overview }: Route & { overview: Overview }) {
     case 'ups':
       return <PowerPlanScreen overview={overview} />
     case 'events':
-      return <EventsScreen host={id} overview={overview} />
+      return <EventsScreen host={id} filters={query} overview={overview} />
     case 'audit':
       return <AuditScreen overview={overview} />
     default:

@@ -1,5 +1,5 @@
 import type { CheckResult } from '../../api/checks.ts'
-import { formatByteSize, formatTimeUntil } from '../../api/text/format.ts'
+import { formatByteSize, formatTimeUntil, roundFillLevel } from '../../api/text/format.ts'
 import { formatApproximateAge, serverNow } from '../data/live.ts'
 import { Card } from './card.tsx'
 import { useFetch } from './fetch.tsx'
@@ -107,7 +107,7 @@ function CheckLine({ row, labels }: { row: CheckRow; labels: readonly string[] }
         {labels.map((label) => {
           const value = row.values.find((cell) => cell.label === label)
           if (value === undefined) return <span key={label} class="wide" />
-          if (value.ratio !== undefined) return <Gauge key={label} label={label} ratio={value.ratio} />
+          if (value.ratio !== undefined) return <Gauge key={label} label={label} ratio={roundFillLevel(value.ratio)} />
           return (
             <p key={label}>
               <span class="dim">{label}</span> {formatValue(value)}

@@ -14,8 +14,8 @@ import { Badge } from '../parts/tone.tsx'
 export function AuditScreen({ overview }: { overview: Overview }) {
   const audit = useFetch<{ findings: AuditFinding[]; note?: string }>('/api/v1/audit', {
     useLongTimeout: true,
-    // An accepted risk is stored as an ignore rule.
-    refetchKey: overview.silences.filter(({ ignored }) => ignored).length,
+    // An accepted risk is stored as an ignore rule. A watchdog that has restarted knows no finding that it could accept.
+    refetchKey: `${overview.silences.filter(({ ignored }) => ignored).length} ${overview.watchdog.started}`,
   })
   useEffect(() => answeredActionCount.subscribe(audit.rerun), [])
   return (

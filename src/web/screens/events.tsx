@@ -1,7 +1,9 @@
-import { useMemo, useState } from 'preact/hooks'
+import { useMemo, useRef, useState } from 'preact/hooks'
 import type { Event, EventsResponse } from '../../api/events.ts'
 import type { Overview } from '../../api/page.ts'
+import { formatLocalTime } from '../../api/text/format.ts'
 import { formatCount } from '../../core/format.ts'
+import { setRouteParameter } from '../data/route.ts'
 import { FetchedContent, useFetch } from '../parts/fetch.tsx'
 import { matchesSearch, SelectField, type SelectOptions, TextField } from '../parts/fields.tsx'
 import { InlineText, joinWithDots } from '../parts/text.tsx'
@@ -19,21 +21,36 @@ const SEVERITY_OPTIONS: SelectOptions<number> = [
 
 /**
  * The event log. The server filters its whole history by host and code. The page filters the results by severity and
- * text.
+ * text, which may be a date. The filters are kept in the address.
  */
-export function EventsScreen({ host: initialHost, overview }: { host: string; overview: Overview }) {
-  const [host, setHost] = useState(initialHost)
-  const [code, setCode] = useState('')
-  const [rank, setRank] = useState(0)
-  const [search, setSearch] = useState('')
+export function EventsScreen({
+  host: linkedHost,
+  filters,
+  overview,
+}: {
+  host: string
+  filters: URLSearchParams
+  overview: Overview
+}) {
+  const host = filters.get('host') ?? linkedHost
+  const code = filters.get('code') ?? ''
+  const rank = Number(filters.get('severity')) || 0
+  const search = filters.get('search') ?? ''
   const [showOlder, setShowOlder] = useState(false)
   const query = new URLSearchParams({ limit: String(MAX_EVENTS), ...(host && { host }), ...(code && { code }) })
   const log = useFetch<EventsResponse>(`/api/v1/events?${query}`, { refetchKey: overview.events })
   const events = log.value?.events
+  // A list that is filtered by code has no other codes to offer.
+  const seenCodes = useRef(new Set<string>()).current
+  for (const event of events ?? []) seenCodes.add(event.code)
   const matchingEvents = useMemo(
     () =>
       (events ?? [])
-        .filter((event) => SEVERITY_RANK[event.severity] >= rank && matchesSearch(search, event.sentence, event.code))
+        .filter(
+          (event) =>
+            SEVERITY_RANK[event.severity] >= rank &&
+            matchesSearch(search, event.sentence, event.code, formatLocalTime(event.at)),
+        )
         .reverse(),
     [events, rank, search],
   )
@@ -49,17 +66,26 @@ export function EventsScreen({ host: initialHost, overview }: { host: string; ov
           <SelectField
             label="Host"
             value={host}
-            onChange={setHost}
+            onChange={(value) => setRouteParameter('host', value)}
             options={buildFilterOptions([host, ...overview.hosts.map(({ id }) => id)])}
           />
-          <SelectField label="Severity" value={rank} onChange={setRank} options={SEVERITY_OPTIONS} />
+          <SelectField
+            label="Severity"
+            value={rank}
+            onChange={(value) => setRouteParameter('severity', String(value))}
+            options={SEVERITY_OPTIONS}
+          />
           <SelectField
             label="Code"
             value={code}
-            onChange={setCode}
-            options={buildFilterOptions([code, ...(events ?? []).map((event) => event.code)])}
+            onChange={(value) => setRouteParameter('code', value)}
+            options={buildFilterOptions([code, ...seenCodes])}
           />
-          <TextField label="Search" value={search} onChange={setSearch} />
+          <TextField
+            label="Search words or a date"
+            value={search}
+            onChange={(value) => setRouteParameter('search', value)}
+          />
         </div>
         <FetchedContent state={log}>{() => list}</FetchedContent>
         {!showOlder && matchingEvents.length > INITIAL_EVENT_COUNT ? (

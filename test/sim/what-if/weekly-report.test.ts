@@ -131,6 +131,7 @@ test.each([
   [['host-down', 'node-rebooted', 'host-recovered'], 'pve1 went down on Sunday and was back after 1 min'],
   [['host-down', 'host-recovered', 'node-rebooted'], 'pve1 went down on Sunday and was back after 1 min'],
   [['guest-started info'], 'a failed guest was started on Sunday'],
+  [['guest-hung', 'guest-hung'], '1 alert fired, but no host was seen to fail'],
   [['trouble-observed', 'trouble-observed'], '2 alerts fired, but no host was seen to fail'],
 ])('a week with the events %j is summarized as "%s"', (entries, expected) => {
   const events = entries.map((entry) => {

@@ -260,7 +260,7 @@ function fireAlertWhenDue(
   const description = condition.describe(context, record.subject, record)
   transitions.fired.push(buildFiringUpdate(fired, withFlappingNote(description, registered.alert, flapping)))
   const { kind, severity } = registered.alert
-  if (kind !== 'observed') return
+  if (kind !== 'observed' || registered.alert.hasOwnEvent) return
   context.draft.report(
     'trouble-observed',
     formatAlertText(withPresent(toAlertText(description), record.raised?.present)),

@@ -43,6 +43,18 @@ describe('observed alerts', () => {
     ])
   })
 
+  test('the alert about a hung VM does not repeat the event that has reported the hang', () => {
+    const hang = {
+      kind: 'observed',
+      name: 'ProxmoxGuestHung',
+      subject: 'home/qemu/100',
+      holds: true,
+      sentence: 'x',
+    } as const
+    const { words, events } = new Rig().change(undefined, hang)
+    expect([words, events]).toEqual([[expect.stringMatching(/^ProxmoxGuestHung.* firing/)], []])
+  })
+
   const stale = (rig: Rig, holds: boolean) =>
     rig.change(undefined, { kind: 'observed', name: 'PveViewStale', subject: 'home/pve2', holds, sentence: 'x' })
 

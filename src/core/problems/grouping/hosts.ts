@@ -215,7 +215,8 @@ function describeSwitching(site: ProblemContext, host: HostPolicy, operation: Po
   if (operation.phase === 'stuck' || operation.onFailureReported === true)
     return { doing: 'The watchdog is still trying to turn its outlet on' }
   const due = estimateReturnTime(site, operation, estimateBootMs(state, host))
-  if (operation.purpose !== 'recovery') return { doing: `${OPERATION_PROGRESS_LABELS[operation.kind]} on request`, due }
+  if (operation.purpose !== 'recovery')
+    return { doing: `${OPERATION_PROGRESS_LABELS[operation.kind]} ${describeOrigin(operation)}`, due }
   const cycle = operation.phase === 'checking' ? cycles + 1 : Math.max(1, cycles)
   return { doing: `Power-cycling it (${cycle} of ${state.policy.maxCyclesPerOutage})`, due }
 }
@@ -237,6 +238,8 @@ function describeDryRun(
 }
 
 const OPERATION_PROGRESS_LABELS = { cycle: 'Power-cycling it', on: 'Switching it on', off: 'Switching it off' } as const
+
+const describeOrigin = ({ kind }: PowerOperation) => (kind === 'on' ? 'as requested' : 'on request')
 
 /** Returns the time by which a target should be up again, based on its remaining off time and its boot time. */
 function estimateReturnTime(
@@ -316,7 +319,7 @@ function describeRunningOperation(
   const request = requests.find(({ id }) => id === operation.request.id)
   return {
     ...PLANNED_WORK,
-    title: `${formatTargetName(target)} is being ${operation.kind === 'cycle' ? 'power-cycled' : `switched ${operation.kind}`} on request`,
+    title: `${formatTargetName(target)} is being ${operation.kind === 'cycle' ? 'power-cycled' : `switched ${operation.kind}`} ${describeOrigin(operation)}`,
     detail: request === undefined ? undefined : describeRequest(request, 'ends').detail,
     doing: OPERATION_PROGRESS_LABELS[operation.kind],
     due: estimateReturnTime(site, operation, bootMs),
