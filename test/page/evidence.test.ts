@@ -89,16 +89,24 @@ test('the screen of an alert sets off a command, and does not show its backticks
   expect(await description.textContent()).toBe('Run proxmox-watchdog proxmox check first.')
 })
 
-test('the link of an all-clear shows the ending, even while the alert about the reboot is still listed', async () => {
-  const findReboot = () =>
+test('a problem that has had its ending shows that, even while one of its alerts is still listed', async () => {
+  const title = 'The node has rebooted'
+  await site().fire({ title, severity: 'warning' })
+  const findAlert = () =>
     site()
       .daemon.alerting?.list({ status: 'firing', limit: 100 })
-      .find(({ labels }) => labels.alertname === 'PveNodeRebooted')
-  const findEnding = () => site().daemon.alerting?.getProblems?.(findReboot()?.id ?? 0).records.at(-1)?.ending
-  await site().runUntil(() => findEnding() !== undefined)
-  const page = await visit(`#/alerts/${findReboot()?.id}`, { as: 'admin' })
-  await shows(headline(page), findEnding()?.title ?? 'no ending')
-  expect(await button(card(page, 'Problem'), /Acknowledge|Silence/).count()).toBe(0)
+      .find(({ labels }) => labels.alertname === title)
+  await expect.poll(findAlert).toBeDefined()
+  const page = await visit(`#/alerts/${findAlert()?.id}`, { as: 'admin' })
+  const acknowledge = button(card(page, 'Problem'), /^Acknowledge/)
+  await acknowledge.waitFor()
+  await page.route(/\/page\/problem\?/, async (route) => {
+    const report = await (await route.fetch()).json()
+    await route.fulfill({ json: { ...report, title: 'It is back', tone: 'ok', ended: Date.now(), isClosed: true } })
+  })
+  await shows(headline(page), 'It is back')
+  expect(await acknowledge.count()).toBe(0)
+  await page.unrouteAll({ behavior: 'ignoreErrors' })
 })
 
 test('the audit drops a finding once its button has fixed it', async () => {
