@@ -203,6 +203,7 @@ export class RunningDaemon implements Daemon {
         watchMarks: this.archive,
         store: store.alerts,
         alerting: () => this.#alerts.path.status(),
+        readCancelButtons: (incidentId) => this.#alerts.path.readCancelButtons(incidentId),
         flushAlerts: () => this.#alerts.path.flush(),
         ignoreRules: this.#ignoreRules,
         dispatch: (input) => this.#engine.dispatch(input),

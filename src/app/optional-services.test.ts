@@ -31,6 +31,7 @@ function servicesWith(alerts: object = {}, disarms: object = {}) {
       journalTails: store.journalTails,
       store: store.alerts,
       alerting: () => expect.unreachable(),
+      readCancelButtons: () => expect.unreachable(),
       dispatch: (input) => input.kind === 'service-changes' || inputs.push(input),
       state: () =>
         ({

@@ -8,9 +8,9 @@ import { getDependencies, listServices } from '../../core/dependencies/queries.t
 import type { ApplicationRecord, RestartAnnouncement } from '../../core/state/features/applications.ts'
 import type { State } from '../../core/state/types.ts'
 import { toCanonicalAddress } from '../../io/addresses.ts'
-import type { AlertStore } from '../../ports/alert-store.ts'
 import type { PairStatus } from '../../ports/pair.ts'
 import { listLocalAddresses } from '../configuration/machine-facts.ts'
+import type { ClusterServiceDeps } from './deps.ts'
 
 const MAX_TIMELINE_ENTRIES = 50
 
@@ -52,7 +52,7 @@ export function isLeaderRecording({ name, leader, etcdError, instances }: PairSt
  * `guestKey` has the form `CLUSTER/TYPE/VMID`.
  */
 export function readAnnouncement(
-  store: Pick<AlertStore, 'transact'>,
+  { store, readCancelButtons }: Pick<ClusterServiceDeps, 'store' | 'readCancelButtons'>,
   { alerts }: State,
   guestKey: string,
   { restart, down }: ApplicationRecord,
@@ -78,10 +78,14 @@ export function readAnnouncement(
     const isAcknowledged = [announcement, ...related].some((alert) => findIncident(alert)?.acknowledged !== undefined)
     const isCancelled = sentMs !== undefined && incident?.muted !== undefined
     return {
+      incidentId: incident?.id,
       sentMs,
       isAcknowledged: isAcknowledged || isCancelled,
       ...(incident?.muted?.by === 'silence' && { isMuted: true }),
     }
   })
-  return result.ok ? result.value : undefined
+  if (!result.ok) return undefined
+  const { incidentId, ...delivery } = result.value
+  const isCancellable = incidentId !== undefined && restart?.stage === 'announced'
+  return isCancellable ? { ...delivery, ...readCancelButtons(incidentId) } : delivery
 }

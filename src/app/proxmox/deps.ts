@@ -1,4 +1,5 @@
 import type { Configuration } from '../../config/configuration.ts'
+import type { CancelButtons } from '../../core/state/features/applications.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import type { ApplicationTarget } from '../../engine/guests/applications/probes.ts'
 import type { ApplicationDeps, GuestMonitorDeps } from '../../engine/guests/deps.ts'
@@ -40,6 +41,7 @@ export type ClusterServiceDeps = {
   /** The store for small persistent records. */
   readonly store: Pick<AlertStore, 'transact'>
   readonly alerting: () => AlertingStatus
+  readonly readCancelButtons: (incidentId: number) => CancelButtons
   readonly ignoreRules?: IgnoreRuleKeeper
   readonly dispatch: (input: Input) => void
   readonly write: ServiceJournal['write']

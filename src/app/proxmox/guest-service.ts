@@ -47,6 +47,7 @@ type GuestServiceDeps = Pick<
   | 'patchRuns'
   | 'clients'
   | 'store'
+  | 'readCancelButtons'
   | 'guestAccess'
   | 'watchMarks'
 > & {
@@ -202,7 +203,7 @@ export class GuestService {
   }
 
   #createApplicationDeps(cluster: string, signal: AbortSignal): ApplicationDeps {
-    const { configuration, state, store, getCheckInputs, findHostName, guestAccess, watchMarks, gate } = this.#deps
+    const { configuration, state, getCheckInputs, findHostName, guestAccess, watchMarks, gate } = this.#deps
     const getPolicy = memoizeByIdentity(({ applications }: Configuration) => toApplicationPolicy(applications, cluster))
     const send: ApplicationDeps['probe'] = (targets) => this.#applicationProbes.probe(targets, signal)
     return {
@@ -228,7 +229,7 @@ export class GuestService {
       },
       marks: watchMarks,
       isLeaderRecording: () => gate !== undefined && isLeaderRecording(gate.status()),
-      readAnnouncement: ({ id }, record) => readAnnouncement(store, state(), `${cluster}/${id}`, record),
+      readAnnouncement: ({ id }, record) => readAnnouncement(this.#deps, state(), `${cluster}/${id}`, record),
     }
   }
 

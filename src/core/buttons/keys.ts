@@ -26,6 +26,9 @@ export type Offer = { readonly incidents: readonly number[] } & (
   | { readonly order: 'acknowledge' | 'cancel-restart'; readonly target?: undefined }
 )
 
+/** A press that has been read, and is still owed its reply. It has no `reply` until it has been judged. */
+export type OpenPress = { readonly id: string; readonly user?: string; readonly reply?: string }
+
 export type KeyRecord = {
   readonly hash: string
   readonly channel: string
@@ -33,6 +36,9 @@ export type KeyRecord = {
   readonly madeMs: number
   /** The presses that have been read, whatever became of them. */
   readonly pressIds: readonly string[]
+  readonly openPresses?: readonly OpenPress[]
+  /** Set once the presses of its channel could be read. Only a key that cancels a restart has this. */
+  readonly wasHeard?: true
   /** A press that waits for the first readings after a start. It joins `pressIds` when that wait is over. */
   readonly waitingPressId?: string
   /** When this key, or another one for the same order, has acted. */
@@ -74,7 +80,19 @@ export function withPress(key: KeyRecord, pressId: string): KeyRecord {
   return { ...key, pressIds: [...key.pressIds, pressId], waitingPressId }
 }
 
-export const isTooLate = ({ ageMs }: { readonly ageMs: number }) => ageMs > MAX_PRESS_AGE_MS
+export function withoutOpenPress(key: KeyRecord, pressId: string): KeyRecord {
+  const others = key.openPresses?.filter(({ id }) => id !== pressId) ?? []
+  return { ...key, openPresses: others.length === 0 ? undefined : others }
+}
+
+export function withOpenPress(key: KeyRecord, press: OpenPress): KeyRecord {
+  return { ...key, openPresses: [...(withoutOpenPress(key, press.id).openPresses ?? []), press] }
+}
+
+/** A cancellation only prevents something, so it is safe at any age, and is carried out even after an interruption. */
+export const isCancellation = ({ offer }: KeyRecord) => offer.order === 'cancel-restart'
+
+export const isTooLate = (key: KeyRecord, ageMs: number) => ageMs > MAX_PRESS_AGE_MS && !isCancellation(key)
 
 /** This limits the answers to presses that do nothing. The press that acts is always answered. */
 export const mayAnswer = ({ pressIds }: KeyRecord) => pressIds.length < MAX_ANSWERS

@@ -653,7 +653,7 @@ const RESET: Rule<RecordedReset> = {
       'wasUnavailable',
     ),
     restart: keep('stage', 'at'),
-    announcement: keep('sentMs', 'isAcknowledged', 'isMuted'),
+    announcement: keep('sentMs', 'isAcknowledged', 'isMuted', 'isUnheard', 'heardForMs'),
     blocker: HOLD,
     stallCause: HOLD,
     policy: keep('afterMs', 'bootGraceMs', 'maxResetsPerOutage', 'maxResetsPerDay', 'clearAfterHealthyMs'),

@@ -5,6 +5,7 @@ import { selectReceivers } from '../../core/alerts/routing/routing.ts'
 import type { SubjectChange } from '../../core/cluster/identities.ts'
 import type { ProblemMemory } from '../../core/problems/grouping/types.ts'
 import type { Risk } from '../../core/risk-catalog/risk.ts'
+import type { CancelButtons } from '../../core/state/features/applications.ts'
 import { getRoundState } from '../../core/state/initial.ts'
 import type { AlertStore, ChannelQueue, DeliveryQuery, DueTimeLimits, IncidentQuery } from '../../ports/alert-store.ts'
 import {
@@ -147,10 +148,12 @@ export class AlertPath implements Alerting {
       remedies: deps.remedies,
       closeSignal: this.#closing.signal,
       wakeDispatcher: () => this.#dispatcher.wake(),
-      sendNotice: (channel, content) => {
+      sendNotice: async (channel, content) => {
         // A report would link to the page of the weekly report.
         const sender = { ...this.#setup.senderInfo, pageUrl: undefined }
-        void this.#testMessageSender.sendToChannel(channel, composeReportMessage(content, sender, transactions.nowMs()))
+        const message = composeReportMessage(content, sender, transactions.nowMs())
+        const { ok, sentence } = await this.#testMessageSender.sendToChannel(channel, message)
+        return ok ? { ok } : { ok, sentence }
       },
     })
     this.#workers = new ChannelWorkerPool({
@@ -297,6 +300,10 @@ export class AlertPath implements Alerting {
   async receiveHeartbeat(name: string, beat: IncomingHeartbeat): Promise<AlertingResponse> {
     const response = this.#deps.heartbeatsIn?.recordHeartbeat(name, beat, this.#transactions.nowMs())
     return response ?? { ok: false, code: 'unknown', sentence: `No incoming heartbeat named ${name} is configured.` }
+  }
+
+  readCancelButtons(incidentId: number): CancelButtons {
+    return this.#buttons.readCancelButtons(incidentId)
   }
 
   status(): AlertingStatus {

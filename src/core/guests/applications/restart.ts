@@ -16,6 +16,11 @@ const DELIVERY_LIMIT_MS = 5 * MINUTE_MS
 /** An announced restart waits this long for a hold to end, and is then withdrawn. */
 const HOLD_LIMIT_MS = 2 * MINUTE_MS
 
+const UNHEARD: Hold = {
+  code: 'unheard',
+  sentence: 'The watchdog cannot tell now whether you have pressed “Cancel the restart”.',
+}
+
 export type RestartDecision =
   /** `extend` begins the wait for a restart's result anew. `end` forgets the restart. */
   | { readonly action: 'nothing' | 'announce' | 'cancel' | 'restart' | 'extend' | 'end' }
@@ -113,10 +118,12 @@ function followAnnouncement(
     return announcedForMs < DELIVERY_LIMIT_MS ? { action: 'nothing' } : { action: 'fail', sentence }
   }
   const noticeMs = Math.min(announcedForMs, Math.abs(now.wallMs - announcement.sentMs))
-  if (noticeMs < NOTICE_MS) return { action: 'nothing' }
-  if (hold === undefined) return { action: 'restart' }
-  if (noticeMs < NOTICE_MS + HOLD_LIMIT_MS) return { action: 'hold', hold }
-  return { action: 'withdraw', hold }
+  if (hold !== undefined && noticeMs >= NOTICE_MS)
+    return { action: noticeMs < NOTICE_MS + HOLD_LIMIT_MS ? 'hold' : 'withdraw', hold }
+  // This wait needs no limit, because the application rings at its usual deadline.
+  if (announcement.isUnheard) return { action: 'hold', hold: UNHEARD }
+  const heardMs = Math.min(noticeMs, announcement.heardForMs ?? noticeMs)
+  return { action: heardMs < NOTICE_MS ? 'nothing' : 'restart' }
 }
 
 function findRestartHold(evidence: RestartEvidence): Hold | undefined {

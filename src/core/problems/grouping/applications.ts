@@ -1,6 +1,9 @@
 import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import { toRecordKey } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
+import type { Hold } from '../../codes.ts'
+import type { ApplicationReport } from '../../state/features/applications.ts'
+import { words } from '../../words.ts'
 import { findAlertGuest, findCheckContext } from '../down/site.ts'
 import type { ProblemAlert } from '../types.ts'
 import type { PlainCause, ProblemContext } from './types.ts'
@@ -29,8 +32,7 @@ export function rewordRestart(alert: ProblemAlert, site: ProblemContext | undefi
   }
   const summary = `An application in ${guestTitle} is down`
   if (status !== 'firing') return { ...alert, summary }
-  if (stage === 'announced')
-    return { ...alert, summary: `${guestTitle} will be restarted in five minutes`, isAnnouncement: true }
+  if (stage === 'announced') return describeAnnouncement(alert, findReport(site, labels)?.restartHold)
   const finding =
     stage === 'sent'
       ? describeRestart(site, labels, isOrdered)
@@ -38,9 +40,21 @@ export function rewordRestart(alert: ProblemAlert, site: ProblemContext | undefi
   return { ...alert, summary, text: { finding } }
 }
 
-function isRestartWithheld(site: ProblemContext, labels: Labels): boolean {
+function describeAnnouncement(alert: ProblemAlert, hold: Hold | undefined): ProblemAlert {
+  const { guestTitle, text } = alert
+  if (hold?.code !== 'unheard')
+    return { ...alert, summary: `${guestTitle} will be restarted in five minutes`, isAnnouncement: true }
+  const summary = `The restart of ${guestTitle} is on hold`
+  return { ...alert, summary, text: { finding: words`${text.finding} ${hold.sentence}` }, isAnnouncement: true }
+}
+
+function findReport(site: ProblemContext, labels: Labels): ApplicationReport | undefined {
   const guest = findAlertGuest(site, labels)
-  const report = guest && findCheckContext(site, labels.cluster)?.evidence.applications?.describe(guest)
+  return guest && findCheckContext(site, labels.cluster)?.evidence.applications?.describe(guest)
+}
+
+function isRestartWithheld(site: ProblemContext, labels: Labels): boolean {
+  const report = findReport(site, labels)
   return report?.mayRestart === true && report.restartHold !== undefined
 }
 

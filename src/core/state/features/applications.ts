@@ -296,8 +296,16 @@ export type GuestApplications = {
   readonly now: Instant
 }
 
+/** What is known about the buttons that cancel an announced restart. It is empty if there are none to wait for. */
+export type CancelButtons = {
+  /** Set if one of them could be heard before and cannot be now, or if its press has not been judged yet. */
+  readonly isUnheard?: true
+  /** For how long they have been heard without a break. */
+  readonly heardForMs?: number
+}
+
 /** When the announcement of a restart was delivered, and whether the owner has acknowledged it or its outage. */
-export type RestartAnnouncement = {
+export type RestartAnnouncement = CancelButtons & {
   readonly sentMs?: number
   readonly isAcknowledged: boolean
   readonly isMuted?: boolean

@@ -8,7 +8,7 @@ import type { AlertTransaction } from '../transaction-runner.ts'
 
 export const hashKey = (key: string) => createHash('sha256').update(key).digest('hex')
 
-function listAllKeys({ rows }: AlertTransaction): readonly KeyRecord[] {
+export function listAllKeys({ rows }: AlertTransaction): readonly KeyRecord[] {
   const values = rows.listRecords('button').map(([, value]) => value)
   return values.filter(isKeyRecord).sort((a, b) => a.madeMs - b.madeMs)
 }
@@ -32,6 +32,11 @@ export function isLive(tx: AlertTransaction, { endedMs, offer }: KeyRecord): boo
 
 export function findKey(tx: AlertTransaction, hash: string): KeyRecord | undefined {
   return listAllKeys(tx).find((record) => record.hash === hash)
+}
+
+export function updateKey(tx: AlertTransaction, hash: string, change: (key: KeyRecord) => KeyRecord): void {
+  const key = findKey(tx, hash)
+  if (key !== undefined) saveKey(tx, change(key))
 }
 
 export function findLiveKey(tx: AlertTransaction, hash: string): KeyRecord | undefined {

@@ -8,12 +8,15 @@ import { chooseOffers, type OfferContext } from '../../../core/buttons/offers.ts
 import { describeButtons } from '../../../core/buttons/wording.ts'
 import { isUrgentRole } from '../../../core/problems/grouping/members.ts'
 import { getChannelRecord } from '../../../core/problems/grouping/record.ts'
+import type { Result } from '../../../core/result.ts'
+import type { CancelButtons } from '../../../core/state/features/applications.ts'
 import { BUTTON_KEY_BYTES, type PressReader } from '../../../ports/buttons.ts'
 import type { MessageWithButtons } from '../delivery/channel-worker.ts'
 import type { OutgoingMessage } from '../delivery/prepare.ts'
 import { listReceivers } from '../problems/messages.ts'
 import { getProblemRecord } from '../problems/records.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
+import { markHeard, readCancelButtons } from './cancel-buttons.ts'
 import { followPress } from './follow-ups.ts'
 import { hashKey, listFiring, listKeys, pruneKeys, saveKey } from './keys.ts'
 import { PressListener } from './listener.ts'
@@ -22,7 +25,7 @@ import { StartupWait } from './startup-wait.ts'
 
 type ButtonServiceDeps = PressDeps & {
   readonly wakeDispatcher: () => void
-  readonly sendNotice: (channel: string, content: ReportContent) => void
+  readonly sendNotice: (channel: string, content: ReportContent) => Promise<Result>
 }
 
 const INSPECT_EVERY_MS = 30_000
@@ -35,12 +38,13 @@ export class ButtonService {
   readonly #listeners = new Map<string, PressListener>()
   /** The keys that this process has made, by their hashes, so that an edit or a retry needs no new one. */
   readonly #plainKeys = new Map<string, string>()
+  #liveHashes: ReadonlySet<string> = new Set()
   #mayHaveKeys = true
 
   constructor(deps: ButtonServiceDeps) {
     this.#deps = deps
     this.#startup = new StartupWait(deps)
-    this.#presses = new PressHandler(deps, this.#startup)
+    this.#presses = new PressHandler({ ...deps, isOwnKey: (hash) => this.#liveHashes.has(hash) }, this.#startup)
     deps.closeSignal.addEventListener('abort', () => this.#listenFor([]))
   }
 
@@ -52,6 +56,17 @@ export class ButtonService {
   getFailure(channel: string): PressListener['failure'] {
     const listener = this.#listeners.get(channel)
     return listener?.reader === this.#findReader(channel) ? listener?.failure : undefined
+  }
+
+  /** Says whether the buttons that cancel the restart which this incident announces can be heard. */
+  readCancelButtons(incidentId: number): CancelButtons {
+    const result = this.#deps.transactions.run((tx) =>
+      readCancelButtons(tx, incidentId, {
+        measureHeardMs: (channel) => this.#measureHeardMs(channel),
+        hasUnjudgedPress: (key) => this.#presses.hasUnjudgedPress(key),
+      }),
+    )
+    return result.ok ? result.value : { isUnheard: true }
   }
 
   /** Adds the buttons to a message, and stores their keys. Whatever goes wrong, the message leaves without them. */
@@ -75,14 +90,15 @@ export class ButtonService {
     const keys = pruneKeys(tx).filter((key) => isListenedFor(key, tx.nowMs))
     const live = keys.filter(({ endedMs }) => endedMs === undefined)
     for (const key of live) followPress(tx, key)
-    for (const key of listKeys(tx))
-      if (this.#startup.abandonLostPress(tx, key)) tx.afterCommit(() => this.#reportLostPress(key))
+    for (const key of listKeys(tx)) this.#startup.abandonLostPress(tx, key)
+    for (const [channel, { isHearing }] of this.#listeners) if (isHearing) markHeard(tx, channel)
     tx.afterCommit(() => {
       const { isLeader, closeSignal } = this.#deps
-      const hashes = new Set(live.map(({ hash }) => hash))
-      for (const hash of this.#plainKeys.keys()) if (!hashes.has(hash)) this.#plainKeys.delete(hash)
+      this.#liveHashes = new Set(live.map(({ hash }) => hash))
+      for (const hash of this.#plainKeys.keys()) if (!this.#liveHashes.has(hash)) this.#plainKeys.delete(hash)
       this.#mayHaveKeys = keys.length > 0
       this.#listenFor(isLeader() && !closeSignal.aborted ? keys : [])
+      for (const key of keys) this.#resumePresses(key)
     })
     return false
   }
@@ -130,6 +146,14 @@ export class ButtonService {
     return setup.channel(channel)?.buttons && setup.notifier(channel)?.presses
   }
 
+  #measureHeardMs(channel: string): number | undefined {
+    const reader = this.#findReader(channel)
+    if (reader === undefined) return undefined
+    const listener = this.#listeners.get(channel)
+    // After a start or a reload, the listening is about to begin.
+    return listener?.reader === reader ? listener.measureHeardMs() : 0
+  }
+
   #listenFor(keys: readonly KeyRecord[]): void {
     const channels = new Set(keys.map(({ channel }) => channel))
     for (const [channel, listener] of this.#listeners) {
@@ -146,26 +170,36 @@ export class ButtonService {
   }
 
   #createListener(channel: string, reader: PressReader): PressListener {
-    const { clock, log, sendNotice } = this.#deps
+    const { clock, log, sendNotice, transactions } = this.#deps
     return new PressListener(reader, {
       clock,
       onPress: (press) =>
         void this.#presses.handle(channel, reader, press).catch((error) => this.#reportInternalError(channel, error)),
+      onHeard: () => void transactions.run((tx) => markHeard(tx, channel)),
       onFailure: (sentence, isFinal) => {
         const title = `The buttons on ${channel} do not work`
         log('warn', `${title}: ${sentence}`)
         const lines = [sentence, 'Messages still arrive, but have no buttons until you reload or restart the watchdog.']
-        if (isFinal) sendNotice(channel, { id: `buttons${Math.round(clock.now().wallMs)}`, title, lines })
+        if (isFinal) void sendNotice(channel, { id: `buttons${Math.round(clock.now().wallMs)}`, title, lines })
       },
     })
   }
 
-  #reportLostPress({ channel, offer }: KeyRecord): void {
-    this.#deps.sendNotice(channel, {
-      id: `press${offer.incidents[0]}-${Math.round(this.#deps.clock.now().wallMs)}`,
-      title: `Your press of “${BUTTON_LABELS[offer.order]}” was not carried out`,
-      lines: ['Nothing was done, because the watchdog was interrupted before it could act. Press again.'],
-    })
+  /** The first read may return an open press again, which is then answered where it was made. */
+  #resumePresses(key: KeyRecord): void {
+    const { channel, offer, openPresses = [] } = key
+    const listener = this.#listeners.get(channel)
+    if (listener === undefined || listener.isAwaitingFirstRead) return
+    const reply = (text: string) =>
+      this.#deps.sendNotice(channel, {
+        id: `press${offer.incidents[0]}-${Math.round(this.#deps.clock.now().wallMs)}`,
+        title: `Your press of “${BUTTON_LABELS[offer.order]}”`,
+        lines: [text],
+      })
+    for (const press of openPresses)
+      this.#presses
+        .resume(key, press, listener.reader, reply)
+        .catch((error) => this.#reportInternalError(channel, error))
   }
 
   #reportInternalError(channel: string, error: unknown): void {

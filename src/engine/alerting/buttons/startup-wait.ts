@@ -1,9 +1,17 @@
-import { type KeyRecord, mayAnswer, type Remedy, withPress } from '../../../core/buttons/keys.ts'
+import {
+  type KeyRecord,
+  mayAnswer,
+  type OpenPress,
+  type Remedy,
+  withOpenPress,
+  withoutOpenPress,
+  withPress,
+} from '../../../core/buttons/keys.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../../../core/time.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { AlertPathDeps } from '../deps.ts'
 import type { AlertTransaction, TransactionRunner } from '../transaction-runner.ts'
-import { findKey, saveKey } from './keys.ts'
+import { saveKey, updateKey } from './keys.ts'
 
 export type StartupWaitDeps = Pick<AlertPathDeps, 'remedies'> & {
   readonly clock: Clock
@@ -28,31 +36,29 @@ export class StartupWait {
     this.#startedAt = deps.clock.now()
   }
 
-  isWaiting(pressId: string): boolean {
-    return this.#pressIds.has(pressId)
-  }
-
   /** Returns false if the press is still stored as waiting, and must therefore be neither judged nor answered. */
-  async awaitReadings({ hash }: KeyRecord, remedy: Remedy, pressId: string): Promise<boolean> {
+  async awaitReadings({ hash }: KeyRecord, remedy: Remedy, press: OpenPress): Promise<boolean> {
+    const pressId = press.id
     const { clock, closeSignal } = this.#deps
     if (!this.#mustWait(remedy)) return true
     const isStored = this.#updateKey(hash, (key) => ({
-      ...key,
+      ...withoutOpenPress(key, pressId),
       pressIds: key.pressIds.filter((id) => id !== pressId),
       waitingPressId: pressId,
     }))
     this.#pressIds.add(pressId)
     while (!closeSignal.aborted && this.#mustWait(remedy)) await clock.sleep(POLL_MS, closeSignal)
     this.#pressIds.delete(pressId)
-    return !closeSignal.aborted && (!isStored || this.#updateKey(hash, (key) => withPress(key, pressId)))
+    const reopen = (key: KeyRecord) => withOpenPress(withPress(key, pressId), press)
+    return !closeSignal.aborted && (!isStored || this.#updateKey(hash, reopen))
   }
 
-  /** Gives up a waiting press of an earlier process that has not been read again. Returns true if it needs an answer. */
-  abandonLostPress(tx: AlertTransaction, key: KeyRecord): boolean {
+  /** Gives up a waiting press of an earlier process that has not been read again. It is then owed a reply. */
+  abandonLostPress(tx: AlertTransaction, key: KeyRecord): void {
     const { waitingPressId } = key
-    if (waitingPressId === undefined || this.isWaiting(waitingPressId) || this.#isStarting()) return false
-    saveKey(tx, withPress(key, waitingPressId))
-    return key.usedMs === undefined && mayAnswer(key)
+    if (waitingPressId === undefined || this.#pressIds.has(waitingPressId) || this.#isStarting()) return
+    const read = withPress(key, waitingPressId)
+    saveKey(tx, key.usedMs === undefined && mayAnswer(key) ? withOpenPress(read, { id: waitingPressId }) : read)
   }
 
   #isStarting(): boolean {
@@ -64,9 +70,6 @@ export class StartupWait {
   }
 
   #updateKey(hash: string, change: (key: KeyRecord) => KeyRecord): boolean {
-    return this.#deps.transactions.run((tx) => {
-      const key = findKey(tx, hash)
-      if (key !== undefined) saveKey(tx, change(key))
-    }).ok
+    return this.#deps.transactions.run((tx) => updateKey(tx, hash, change)).ok
   }
 }

@@ -1,9 +1,11 @@
 import { lookUpDriver, REGISTRIES } from '../../../../src/app/registry.ts'
 import { isCriticalOrWorse } from '../../../../src/core/alert-catalog/severity.ts'
 import { plainText } from '../../../../src/drivers/channels/format.ts'
-import type { PressReader } from '../../../../src/ports/buttons.ts'
+import type { PressReader, PrivacyResult } from '../../../../src/ports/buttons.ts'
 import type { SendRequest } from '../../../../src/ports/notifier.ts'
 import type { Site } from '../site.ts'
+
+type PhoneStep = 'sending' | 'sent' | 'checking' | 'answering'
 
 /** A channel with buttons, and its owner's thumb. Like ntfy, it gives each new reader all earlier presses again. */
 export class Phone {
@@ -12,9 +14,12 @@ export class Phone {
   reads = 0
   readFailure: { sentence: string; isFinal?: boolean } | undefined
   isPrivate = true
+  isPrivacyUnknown = false
+  losesAnswers = false
   /** Like Telegram, it then gives a new reader only the presses that no reader has had. */
   forgetsReadPresses = false
   #readCount = 0
+  #killingStep: PhoneStep | undefined
   readonly #site: Site
   readonly #presses: { id: string; key: string; atMs: number }[] = []
 
@@ -27,7 +32,9 @@ export class Phone {
         ...{ name, type, edits: type === 'telegram' || 'end' },
         presses: this.#createReader(type === 'telegram' ? '42' : undefined),
         send: async (request, signal) => {
+          if (this.#killingStep === 'sending') return this.#kill()
           this.requests.push(request)
+          if (this.#killingStep === 'sent') return this.#kill()
           const ref = (request.isSilentEdit && request.edit) || String(this.requests.length)
           return audience?.send(request, signal) ?? { ok: true, ref }
         },
@@ -67,16 +74,35 @@ export class Phone {
     this.#presses.push({ id: String(this.#presses.length), key, atMs: this.#site.time.nowMs - agoMs })
   }
 
+  /** Kills the watchdog when it next reaches this step of its exchange with the phone. */
+  killAt(step: PhoneStep): void {
+    this.#killingStep = step
+  }
+
+  #kill(): Promise<never> {
+    this.#killingStep = undefined
+    this.#site.kill(10_000)
+    return new Promise(() => {})
+  }
+
+  async #checkPrivacy(): Promise<PrivacyResult> {
+    if (this.#killingStep === 'checking') return this.#kill()
+    if (this.isPrivacyUnknown) return { ok: false, sentence: 'The topic could not be checked.', isUnknown: true }
+    return this.isPrivate ? { ok: true } : { ok: false, sentence: 'Anyone can read the topic.' }
+  }
+
   #createReader(user: string | undefined): PressReader {
     let seen = this.forgetsReadPresses ? this.#readCount : 0
     const answer = async (text: string) => {
+      if (this.#killingStep === 'answering') return this.#kill()
+      if (this.losesAnswers) return { ok: false, sentence: 'No route.' } as const
       this.answers.push(text)
       this.#site.note(`PHONE answer: ${text}`)
       return { ok: true } as const
     }
     return {
       minIntervalMs: 5_000,
-      checkPrivacy: async () => (this.isPrivate ? { ok: true } : { ok: false, sentence: 'Anyone can read the topic.' }),
+      checkPrivacy: () => this.#checkPrivacy(),
       read: async () => {
         this.reads += 1
         if (this.readFailure) return { ok: false, ...this.readFailure }
