@@ -2251,6 +2251,7 @@ paths:
                               type: string
                               enum: [ announced, cancelled, sent, failed ]
                             since: { description: when that stage began, type: string, format: date-time }
+                            due: { description: when an announced restart is due; missing while something holds it, type: string, format: date-time }
                             failure: { description: why the restart has failed, type: string }
                           required: [ isAllowed, isConfigured ]
                       required: [ cluster, guest, title, isAddressConfirmed, applications, restart ]

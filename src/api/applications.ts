@@ -72,6 +72,7 @@ const guestApplicationsSchema = z.object({
     hold: reasonSchema.optional().describe('why the guest would not be restarted'),
     stage: z.enum(RESTART_STAGES).optional().describe('how far the restart of the current outage is'),
     since: isoTimestampSchema.optional().describe('when that stage began'),
+    due: isoTimestampSchema.optional().describe('when an announced restart is due; missing while something holds it'),
     failure: z.string().optional().describe('why the restart has failed'),
   }),
 })

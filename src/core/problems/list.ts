@@ -10,7 +10,7 @@ import { combineOutage, isSameProblem } from './grouping/outages.ts'
 import { toSituation } from './grouping/situation.ts'
 import { type Cause, getBeginMs, listParts, type ProblemContext, type ProblemMember } from './grouping/types.ts'
 import { listRingReasons } from './loudness/rings.ts'
-import type { Problem } from './types.ts'
+import type { Problem, ProblemAlert } from './types.ts'
 import { toProblem } from './wording/problem.ts'
 
 /** `hasRingReason` says whether it would wake its owner under `ring: when-needed`, if nothing were silenced. */
@@ -29,7 +29,7 @@ export function listProblems(
   const isIgnored = createIgnoreFilter(silences)
   const allAlerts = listCurrentAlerts(stored, firing)
   const site = { ...stored, down: followDown(stored, allAlerts, stored.down) }
-  const alerts = allAlerts.filter(({ labels }) => !isIgnored(labels))
+  const alerts = allAlerts.filter(({ labels }) => !isIgnored(labels)).map(withListedWords)
   const causes = listCauses(site, alerts)
   const groups = new Map(causes.map((cause) => [cause.id, { cause, members: [] as ProblemMember[] }]))
   const causesByIncident = new Map<number | undefined, Cause>()
@@ -54,11 +54,24 @@ export function listProblems(
     const allMembers = [...members, ...listParts(cause).flatMap(({ id }) => noticesByCause.get(id) ?? [])]
     return {
       ...toProblem(situation),
+      ...describeRestartProgress({ cause, members }, site.now.wallMs),
       sinceMs: findSinceMs(site, { cause, members }),
       hasRingReason: listRingReasons({ ...situation, members: allMembers }).length > 0,
     }
   })
   return problems.sort((a, b) => rankProblem(b) - rankProblem(a) || a.sinceMs - b.sinceMs)
+}
+
+function withListedWords(alert: ProblemAlert): ProblemAlert {
+  return { ...alert, ...alert.restartProgress?.listed }
+}
+
+/** An announcement that leads its problem says by itself that the restart has begun. */
+function describeRestartProgress({ cause, members }: Group, nowMs: number): Pick<Problem, 'doing' | 'due'> {
+  const { alert } = members.find((member) => member.alert.isAnnouncement) ?? members[0] ?? {}
+  if (cause.doing !== undefined || alert?.restartProgress === undefined) return {}
+  const { doing, due } = alert.restartProgress
+  return { doing, due: due !== undefined && due.atMs > nowMs ? due : undefined }
 }
 
 /** Returns the beginning that the messages about a problem give. */

@@ -94,6 +94,7 @@ export type ProblemAlert = {
   readonly isRestartWithheld?: true
   /** Set while the alert announces an action that the owner can still cancel. */
   readonly isAnnouncement?: true
+  readonly restartProgress?: RestartProgress
   /** When a failure stopped the alert's guest. */
   readonly downMs?: number
   readonly startsMs: number
@@ -104,6 +105,14 @@ export type ProblemAlert = {
   readonly isLingering?: boolean
   readonly muted?: Incident['muted']
   readonly acknowledgedBy?: string
+}
+
+/** How far the restart of an alert's guest is. Only the list of problems shows this, so that no message is edited for it. */
+export type RestartProgress = {
+  /** The alert's words without the fixed time that its message names. */
+  readonly listed?: { readonly summary: string; readonly text: AlertText }
+  readonly doing: string
+  readonly due?: ExpectedEvent
 }
 
 export type Consequence = { readonly sentence: string; readonly severity: AlertSeverity; readonly alert?: number }

@@ -509,7 +509,13 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     run: 'omit',
     down: 'omit',
     history: 'omit',
-    restart: { ...keep('stage', 'at', 'announcedMs', 'outageMs', 'isOrdered'), ...text('sentence'), earlier: 'omit' },
+    restartedOutageMs: 'keep',
+    restart: {
+      ...keep('stage', 'at', 'announcedMs', 'outageMs', 'isOrdered', 'wasCancelled'),
+      ...text('sentence'),
+      overdueIds: 'omit',
+      earlier: 'omit',
+    },
   },
   serviceRepairs: { ...keep('startTimes', 'wouldStartAt'), ...keys('cluster', 'node', 'service'), attempt: ATTEMPT },
   dependencies: {
@@ -641,6 +647,7 @@ const RESET: Rule<RecordedReset> = {
     applications: keep(
       'isDown',
       'isOverdue',
+      'wasOverdue',
       'isLooping',
       'isCause',
       'isUncured',

@@ -39,7 +39,7 @@ export function countAllApplications(daemon: Daemon): ApplicationCounts | undefi
 const toReason = ({ code, sentence }: Hold) => ({ code, sentence })
 
 export function toGuestView({ cluster, at }: ClusterModel, report: GuestReport): GuestApplicationsView {
-  const { guest, address, isAddressConfirmed, restart } = report
+  const { guest, address, isAddressConfirmed, restart, restartWait } = report
   const unansweredIds = listConfirmableIds(report)
   return {
     cluster,
@@ -54,10 +54,11 @@ export function toGuestView({ cluster, at }: ClusterModel, report: GuestReport):
       isAllowed: report.mayRestart,
       isConfigured: report.isRestartConfigured,
       canBeAllowed: isConsentOffered(report) || undefined,
-      hold: mapDefined(report.restartHold, toReason),
-      stage: restart?.stage,
+      hold: mapDefined(report.restartHold ?? restartWait?.hold, toReason),
+      stage: restart?.wasCancelled ? 'cancelled' : restart?.stage,
       since: mapDefined(restart?.at.wallMs, toIsoTimestamp),
-      failure: restart?.sentence,
+      due: mapDefined(restartWait?.dueMs, toIsoTimestamp),
+      failure: restart?.wasCancelled ? undefined : restart?.sentence,
     },
   }
 }

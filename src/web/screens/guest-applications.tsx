@@ -1,8 +1,9 @@
 import { useState } from 'preact/hooks'
 import type { Overview } from '../../api/page.ts'
 import type { GuestApplicationRows } from '../../api/page-applications.ts'
+import { formatRoundedDuration } from '../../core/problems/format.ts'
 import { ActionButton, proposeAction, shouldShowActionButtons } from '../actions/button.tsx'
-import { formatApproximateAge } from '../data/live.ts'
+import { formatApproximateAge, getRemainingMs } from '../data/live.ts'
 import { Card } from '../parts/card.tsx'
 import { SelectField, TextField } from '../parts/fields.tsx'
 import { InlineText, joinWithDots } from '../parts/text.tsx'
@@ -12,7 +13,7 @@ import { ApplicationLine, toAction } from './application-line.tsx'
 type Props = { view: GuestApplicationRows }
 
 const STAGE_NOTES = {
-  announced: ['warning', 'A restart was announced', 'It comes five minutes after the warning was delivered.'],
+  announced: ['warning', 'A restart was announced', ''],
   cancelled: ['info', 'The restart was cancelled', 'There will be no other for this outage.'],
   sent: ['info', 'The restart began', 'The applications have ten minutes to come back.'],
   failed: ['critical', 'The restart failed', ''],
@@ -52,6 +53,13 @@ export function GuestApplications({ view, overview }: Props & { overview: Overvi
   )
 }
 
+/** The reason for a hold stands beside the consent. */
+function describeWait({ due, hold }: GuestApplicationRows['restart']): string {
+  if (hold !== undefined) return 'It is on hold.'
+  const remainingMs = getRemainingMs(due === undefined ? undefined : Date.parse(due))
+  return remainingMs === undefined ? '' : `It comes in about ${formatRoundedDuration(remainingMs)}.`
+}
+
 function RestartStage({ view, overview }: Props & { overview: Overview }) {
   const { stage, since, failure } = view.restart
   if (stage === undefined || since === undefined) return null
@@ -62,7 +70,8 @@ function RestartStage({ view, overview }: Props & { overview: Overview }) {
   return (
     <>
       <Note tone={tone}>
-        {event} {formatApproximateAge(Date.parse(since))} ago. {failure ?? outlook}
+        {event} {formatApproximateAge(Date.parse(since))} ago.{' '}
+        {stage === 'announced' ? describeWait(view.restart) : (failure ?? outlook)}
       </Note>
       {cancellation && <ActionButton action={cancellation} />}
     </>

@@ -355,11 +355,11 @@ const applicationRestart: CheckAlert = {
   describeResolution(subject, context) {
     const reported = withReport(findGuestById(context.model, subject), context)
     if (reported === undefined) return `Guest ${subject} was removed.`
-    const { guest, lastRestartMs = 0 } = reported
+    const { guest, restartedOutageMs } = reported
     const name = markGuest(guest)
-    const { since: announcedAt, facts } = findAnnouncement(reported, context) ?? {}
+    const { facts } = findAnnouncement(reported, context) ?? {}
     const applications = reported.applications.filter(({ id }) => facts?.applicationIds?.includes(id) ?? true)
-    const wasRestarted = announcedAt !== undefined && lastRestartMs > announcedAt.wallMs
+    const wasRestarted = restartedOutageMs !== undefined && restartedOutageMs === facts?.outageMs
     if (listUncured(reported, context).length > 0)
       return wasRestarted
         ? words`The restart of ${name} had not helped in time.`

@@ -26,6 +26,8 @@ const RETIRED_AFTER_MS = 15 * MINUTE_MS
 /** A backup also takes and deletes a snapshot of a container. */
 const BACKUP_LOCKS = new Set(['backup', 'snapshot', 'snapshot-delete'])
 
+export const INTERRUPTED: Hold = { code: 'interrupted', sentence: 'The watchdog was interrupted.' }
+
 export type Surroundings = {
   readonly state: State
   readonly model: ClusterModel

@@ -20,7 +20,7 @@ import { isUncured, mayRestart, type WatchedGuest } from './restart-evidence.ts'
 /** Describes the applications of a guest. `lastingBlocker` is the reason why it would never be restarted. */
 export function buildApplicationReport(watched: WatchedGuest, lastingBlocker: Hold | undefined): ApplicationReport {
   const { policy, record, observations } = watched
-  const { address, network, excuse, restartHold } = observations
+  const { address, network, excuse, restartHold, restartWait } = observations
   const applications = [
     ...listApplications(watched).map((application) => toStatus(watched, application, getState(watched, application))),
     ...listLearning(watched).map((application) => toStatus(watched, application, 'learning')),
@@ -37,8 +37,9 @@ export function buildApplicationReport(watched: WatchedGuest, lastingBlocker: Ho
     isRestartConfigured: policy.mayRestart !== undefined,
     restart: record.restart,
     isRebootOutstanding: record.rebootRequestedS !== undefined,
-    lastRestartMs: record.restarts.at(-1)?.wallMs,
+    restartedOutageMs: record.restartedOutageMs,
     restartHold: lastingBlocker ?? restartHold,
+    restartWait: record.restart?.stage === 'announced' ? restartWait : undefined,
   }
 }
 

@@ -26,7 +26,7 @@ import type { State } from '../../state/types.ts'
 import { DAY_MS, elapsedMs, MINUTE_MS } from '../../time.ts'
 import { findClusterResetBlocker, isExcludedFromRecovery } from '../recover.ts'
 import { checkCrashLoop } from '../start/crash-loops.ts'
-import { findExcuse, isWithoutNodeOrPower, type Surroundings } from './excuses.ts'
+import { findExcuse, INTERRUPTED, isWithoutNodeOrPower, type Surroundings } from './excuses.ts'
 import {
   findDown,
   findLatestFailureMs,
@@ -70,6 +70,7 @@ export function collectRestartEvidence(watched: WatchedGuest, context: RestartCo
       isDown: findDown(watched, id) !== undefined && !isOnlyLooping(watched, id),
       isLooping: isOnlyLooping(watched, id),
       isOverdue: isOverdue(watched, id),
+      wasOverdue: record.restart?.overdueIds?.includes(id),
       isCause: record.down.some((down) => down.id === id && isRestartFor(record.restart, down.outageMs)),
       isUncured: isUncured(record, findDown(watched, id)),
       isAnswering: observations.excuse === undefined && observations.health[id]?.reply.outcome === 'answered',
@@ -99,6 +100,22 @@ export function collectRestartEvidence(watched: WatchedGuest, context: RestartCo
       (context.facts.readiness && checkCrashLoop(guest, context.facts.readiness)),
     now,
   }
+}
+
+export function listOverdueIds(watched: GuestApplications): string[] {
+  return watched.record.down.flatMap(({ id }) => (isOverdue(watched, id) ? id : []))
+}
+
+/** Takes out of an announcement's evidence what the guest has contradicted. The watchdog's own absence contradicts nothing. */
+export function followOverdueIds({
+  record: { restart },
+  observations,
+}: GuestApplications): ApplicationRestart | undefined {
+  if (restart?.overdueIds === undefined) return restart
+  const { health, excuse } = observations
+  const isExcused = excuse !== undefined && excuse.code !== INTERRUPTED.code
+  const stands = (id: string) => health[id] === undefined || (health[id].reply.outcome !== 'answered' && !isExcused)
+  return { ...restart, overdueIds: restart.overdueIds.filter(stands) }
 }
 
 function isRestartInterrupted({ guest, record, now }: WatchedGuest, surroundings: Surroundings): boolean {

@@ -1,6 +1,6 @@
 import type { Hold } from '../../codes.ts'
 import { formatCount, formatDurationText } from '../../format.ts'
-import type { RestartEvidence } from '../../state/features/applications.ts'
+import type { RestartEvidence, RestartWait } from '../../state/features/applications.ts'
 import { elapsedMs, MINUTE_MS } from '../../time.ts'
 
 // This file decides whether to restart a guest whose applications are down.
@@ -15,7 +15,10 @@ const EXTEND_EVERY_MS = 2 * MINUTE_MS
 const DELIVERY_LIMIT_MS = 5 * MINUTE_MS
 /** An announced restart waits this long for a hold to end, and is then withdrawn. */
 const HOLD_LIMIT_MS = 2 * MINUTE_MS
+/** An older announcement does not outlast an absence of the watchdog, because its owner no longer expects the restart. */
+const EVIDENCE_LIMIT_MS = 20 * MINUTE_MS
 
+const UNDELIVERED: Hold = { code: 'unannounced', sentence: 'Its warning has not been delivered yet.' }
 const UNHEARD: Hold = {
   code: 'unheard',
   sentence: 'The watchdog cannot tell now whether you have pressed “Cancel the restart”.',
@@ -25,7 +28,9 @@ export type RestartDecision =
   /** `extend` begins the wait for a restart's result anew. `end` forgets the restart. */
   | { readonly action: 'nothing' | 'announce' | 'cancel' | 'restart' | 'extend' | 'end' }
   | { readonly action: 'hold' | 'withdraw'; readonly hold: Hold }
-  | { readonly action: 'fail'; readonly sentence: string }
+  /** An announced restart is not due yet. */
+  | { readonly action: 'wait'; readonly wait: RestartWait }
+  | { readonly action: 'fail'; readonly sentence: string; readonly wasCancelled?: true }
 
 /** `globalHold` is the result of `findGlobalResetBlocker`, or of `findOrderHold` for an operator's order. */
 export function decideRestart(evidence: RestartEvidence, globalHold: Hold | undefined): RestartDecision {
@@ -59,7 +64,7 @@ export function decideRestart(evidence: RestartEvidence, globalHold: Hold | unde
     case 'cancelled':
       if (isOver) return { action: 'end' }
       if (announcement?.isAcknowledged !== false) return { action: 'nothing' }
-      return { action: 'fail', sentence: 'The restart of the guest was cancelled.' }
+      return { action: 'fail', sentence: 'The restart of the guest was cancelled.', wasCancelled: true }
   }
 }
 
@@ -104,26 +109,42 @@ function isNameServerBack({ isNameServer, applications }: RestartEvidence): bool
   return isNameServer === true && applications.some(({ protocol, isDown }) => protocol === 'dns' && !isDown)
 }
 
+/**
+ * Reports whether a hold comes only from an absence of the watchdog, after which it has to prove the failure again. The
+ * stored evidence keeps the announcement alive meanwhile, but permits no restart.
+ */
+function isBeingProvenAgain(evidence: RestartEvidence, { code }: Hold): boolean {
+  const unproven = listNewReasons(evidence).filter(({ isOverdue }) => !isOverdue)
+  const isUnread = code === 'settling' || code === 'cluster-unknown'
+  return isUnread && unproven.length > 0 && unproven.every(({ wasOverdue }) => wasOverdue)
+}
+
 function followAnnouncement(
-  { announcement, now }: RestartEvidence,
+  evidence: RestartEvidence,
   announcedForMs: number,
   hold: Hold | undefined,
 ): RestartDecision {
+  const { announcement, now } = evidence
   if (announcement?.isAcknowledged) return { action: 'cancel' }
   if (announcement?.sentMs === undefined) {
     const reason = announcement?.isMuted
       ? 'you had muted the warning that announces it'
       : 'the warning that announces it has reached no channel'
     const sentence = `The guest will not be restarted, because ${reason}.`
-    return announcedForMs < DELIVERY_LIMIT_MS ? { action: 'nothing' } : { action: 'fail', sentence }
+    return announcedForMs < DELIVERY_LIMIT_MS
+      ? { action: 'wait', wait: { hold: hold ?? UNDELIVERED } }
+      : { action: 'fail', sentence }
   }
   const noticeMs = Math.min(announcedForMs, Math.abs(now.wallMs - announcement.sentMs))
-  if (hold !== undefined && noticeMs >= NOTICE_MS)
-    return { action: noticeMs < NOTICE_MS + HOLD_LIMIT_MS ? 'hold' : 'withdraw', hold }
+  if (hold !== undefined && noticeMs >= NOTICE_MS) {
+    const limitMs = isBeingProvenAgain(evidence, hold) ? EVIDENCE_LIMIT_MS : NOTICE_MS + HOLD_LIMIT_MS
+    return { action: noticeMs < limitMs ? 'hold' : 'withdraw', hold }
+  }
   // This wait needs no limit, because the application rings at its usual deadline.
   if (announcement.isUnheard) return { action: 'hold', hold: UNHEARD }
   const heardMs = Math.min(noticeMs, announcement.heardForMs ?? noticeMs)
-  return { action: heardMs < NOTICE_MS ? 'nothing' : 'restart' }
+  if (heardMs >= NOTICE_MS) return { action: 'restart' }
+  return { action: 'wait', wait: hold === undefined ? { dueMs: now.wallMs + NOTICE_MS - heardMs } : { hold } }
 }
 
 function findRestartHold(evidence: RestartEvidence): Hold | undefined {

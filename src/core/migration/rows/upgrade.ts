@@ -6,6 +6,7 @@ import { upgradeGuestRow } from './guests.ts'
 import { upgradeHostRow } from './hosts.ts'
 import { upgradeMetaRow } from './meta.ts'
 import { upgradePowerOutageRow } from './power-outages.ts'
+import { upgradeRestart } from './restarts.ts'
 import { upgradeUpdateRunRow } from './update-runs.ts'
 import { upgradeUpsUnitRow } from './ups-units.ts'
 
@@ -14,7 +15,7 @@ const UPGRADES: ReadonlyMap<string, (row: never) => object> = new Map(
   Object.entries({
     alerts: upgradeAlertRow,
     dependencies: upgradeDependencyRow,
-    guestApplications: upgradeApplicationsRow,
+    guestApplications: (row) => upgradeApplicationsRow(upgradeRestart(row)),
     guestRecords: upgradeGuestRow,
     hosts: upgradeHostRow,
     meta: upgradeMetaRow,

@@ -25,7 +25,7 @@ import { findAlertStanding, isAboutSleep } from '../down/guest-alerts.ts'
 import { findAlertGuest, findCheckContext } from '../down/site.ts'
 import { stripClusterName } from '../format.ts'
 import type { ProblemAlert } from '../types.ts'
-import { rewordRestart } from './applications.ts'
+import { rewordRestart, withLastingSummary } from './applications.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
 import { listAlertHosts } from './subjects.ts'
 import { adviseSurvivor } from './survivor.ts'
@@ -279,7 +279,7 @@ function recordToProblemAlert(
   if (state === 'pending' && !isFinding) return undefined
   const firedAlert = state === 'firing' ? fired : undefined
   const labels = firedAlert?.labels ?? { ...buildAlertLabels(context, name, subject), ...raised?.labels }
-  return rewordGuestAlert(site, {
+  const found = rewordGuestAlert(site, {
     name,
     labels,
     fingerprint: firedAlert?.fingerprint ?? computeFingerprint(labels),
@@ -299,4 +299,5 @@ function recordToProblemAlert(
     ...findAlertStanding(site, labels, since.wallMs),
     guestTitle: nameGuestNow(site, labels, record),
   })
+  return withLastingSummary(found, raised?.facts?.applicationNames)
 }

@@ -1,14 +1,16 @@
 import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import { toRecordKey } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
-import type { Hold } from '../../codes.ts'
-import type { ApplicationReport } from '../../state/features/applications.ts'
+import { stripFinalPeriod } from '../../format.ts'
+import type { ApplicationReport, RestartWait } from '../../state/features/applications.ts'
 import { words } from '../../words.ts'
 import { findAlertGuest, findCheckContext } from '../down/site.ts'
-import type { ProblemAlert } from '../types.ts'
+import { formatNameList } from '../format.ts'
+import type { ProblemAlert, RestartProgress } from '../types.ts'
 import type { PlainCause, ProblemContext } from './types.ts'
 
 const RESTARTING = 'The guest is being restarted. You are needed only if that does not help within ten minutes.'
+const HOW_TO_CANCEL = 'To cancel the restart, acknowledge this alert.'
 
 /** Identifies the problem that an alert shares with those of the applications that failed together with it. */
 export function findApplicationOutage({ state }: ProblemContext, labels: Labels): Pick<PlainCause, 'id' | 'outageMs'> {
@@ -28,11 +30,12 @@ export function rewordRestart(alert: ProblemAlert, site: ProblemContext | undefi
   if (name !== 'PveApplicationRestart') {
     if (status !== 'firing') return alert
     if (stage === 'sent' && isOrdered) return { ...alert, text: { finding: RESTARTING } }
+    if (stage === 'sent') return { ...alert, restartProgress: { doing: `${guestTitle} is being restarted` } }
     return isRestartWithheld(site, labels) ? { ...alert, isRestartWithheld: true } : alert
   }
-  const summary = `An application in ${guestTitle} is down`
+  const summary = summarizeFailure(alert)
   if (status !== 'firing') return { ...alert, summary }
-  if (stage === 'announced') return describeAnnouncement(alert, findReport(site, labels)?.restartHold)
+  if (stage === 'announced') return describeAnnouncement(alert, findReport(site, labels))
   const finding =
     stage === 'sent'
       ? describeRestart(site, labels, isOrdered)
@@ -40,12 +43,35 @@ export function rewordRestart(alert: ProblemAlert, site: ProblemContext | undefi
   return { ...alert, summary, text: { finding } }
 }
 
-function describeAnnouncement(alert: ProblemAlert, hold: Hold | undefined): ProblemAlert {
+/** The record of an announcement can title its problem after the restart was cancelled, so its summary promises nothing. */
+export function withLastingSummary(alert: ProblemAlert, applicationNames: readonly string[] | undefined): ProblemAlert {
+  if (alert.name !== 'PveApplicationRestart' || alert.guestTitle === undefined) return alert
+  return { ...alert, summary: summarizeFailure({ ...alert, applicationNames }) }
+}
+
+function summarizeFailure({ applicationNames: names = [], guestTitle }: ProblemAlert): string {
+  const subject = names.length === 0 ? 'An application' : formatNameList(names).replace(/^port /, 'Port ')
+  return `${subject} in ${guestTitle} ${names.length > 1 ? 'are' : 'is'} down`
+}
+
+/** A message names the five minutes from its post, and changes only once a hold delays the restart. The list counts down. */
+function describeAnnouncement(alert: ProblemAlert, report: ApplicationReport | undefined): ProblemAlert {
   const { guestTitle, text } = alert
-  if (hold?.code !== 'unheard')
-    return { ...alert, summary: `${guestTitle} will be restarted in five minutes`, isAnnouncement: true }
+  const { restartHold: hold, restartWait = {} } = report ?? {}
+  const listed = { summary: summarizeFailure(alert), text: { ...text, advice: HOW_TO_CANCEL } }
+  const restartProgress = { listed, ...describeWait(alert, restartWait) }
+  const announcement = { ...alert, isAnnouncement: true, restartProgress } as const
+  if (hold === undefined || restartWait.hold === undefined)
+    return { ...announcement, summary: `${guestTitle} will be restarted in five minutes` }
   const summary = `The restart of ${guestTitle} is on hold`
-  return { ...alert, summary, text: { finding: words`${text.finding} ${hold.sentence}` }, isAnnouncement: true }
+  return { ...announcement, summary, text: { finding: words`${text.finding} ${hold.sentence}` } }
+}
+
+function describeWait({ guestTitle }: ProblemAlert, { dueMs, hold }: RestartWait): RestartProgress {
+  if (hold !== undefined)
+    return { doing: `The restart of ${guestTitle} is on hold. ${stripFinalPeriod(hold.sentence)}` }
+  if (dueMs === undefined) return { doing: `${guestTitle} will be restarted` }
+  return { doing: `Waiting in case you are working in ${guestTitle}`, due: { what: 'restart', atMs: dueMs } }
 }
 
 function findReport(site: ProblemContext, labels: Labels): ApplicationReport | undefined {

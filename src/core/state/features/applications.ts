@@ -127,11 +127,18 @@ export type ApplicationRestart = {
   readonly announcedMs: number
   readonly outageMs: number
   readonly isOrdered?: true
+  /** The applications that were overdue at its announcement, and have had neither an answer nor an excuse since. */
+  readonly overdueIds?: readonly string[]
+  /** Set if it counts as failed only because its owner, who had cancelled it, has to hear of the outage again. */
+  readonly wasCancelled?: true
   /** Why it has failed. */
   readonly sentence?: string
   /** The failed restart of an earlier outage. It takes this one's place again if that outage lasts longer. */
   readonly earlier?: Omit<ApplicationRestart, 'earlier'>
 }
+
+/** What an announced restart waits for, by its latest decision. It has no time while it is held or not delivered. */
+export type RestartWait = { readonly dueMs?: number; readonly hold?: Hold }
 
 export function findFailedRestart(restart: ApplicationRestart | undefined): ApplicationRestart | undefined {
   return restart?.stage === 'failed' ? restart : restart?.earlier
@@ -180,6 +187,8 @@ export type ApplicationRecord = {
   readonly restart?: ApplicationRestart
   /** The restarts of the last day. */
   readonly restarts: readonly Instant[]
+  /** The `outageMs` of the latest restart that was sent. It outlasts `restart`, so that the all-clear can name it. */
+  readonly restartedOutageMs?: number
   /** The node's time at which a reboot was requested. While it is set, the guest is wanted even if it powers off. */
   readonly rebootRequestedS?: number
 }
@@ -284,6 +293,7 @@ export type ApplicationObservations = {
   readonly titlesTriedAt?: Readonly<Record<number, Instant>>
   /** The latest reason not to restart it. */
   readonly restartHold?: Hold
+  readonly restartWait?: RestartWait
 }
 
 /** Everything that is known about one guest's applications. */
@@ -320,6 +330,8 @@ export type RestartEvidence = {
     readonly isDown: boolean
     /** Whether the current probes prove that too. */
     readonly isOverdue: boolean
+    /** Whether the announcement has stored that proof, and nothing has contradicted it since. */
+    readonly wasOverdue?: boolean
     /** Whether it is reported only for a restart loop, which does not count as `isDown`. */
     readonly isLooping?: boolean
     /** Whether it is down in the outage for which the restart was announced. */
@@ -401,7 +413,8 @@ export type ApplicationReport = {
   readonly mayRestart: boolean
   readonly isRestartConfigured: boolean
   readonly isRebootOutstanding?: boolean
-  readonly lastRestartMs?: number
+  readonly restartedOutageMs?: number
   readonly restart?: ApplicationRestart
   readonly restartHold?: Hold
+  readonly restartWait?: RestartWait
 }

@@ -1,7 +1,7 @@
 import type { GuestModel } from '../../../core/cluster/model-types.ts'
 import { getDependencies, isWatchdogGuest } from '../../../core/dependencies/queries.ts'
 import { chooseAddress } from '../../../core/guests/applications/addresses.ts'
-import { isBeingWorkedOn, type Surroundings } from '../../../core/guests/applications/excuses.ts'
+import { INTERRUPTED, isBeingWorkedOn, type Surroundings } from '../../../core/guests/applications/excuses.ts'
 import {
   getReplyWithoutAddress,
   listStillDown,
@@ -37,7 +37,6 @@ import type { ApplicationTracker } from './tracker.ts'
 
 /** After a longer pause between two rounds, the earlier failures prove nothing about the time since. */
 const MAX_PAUSE_MS = 5 * MINUTE_MS
-const INTERRUPTED = { code: 'interrupted', sentence: 'The watchdog was interrupted.' }
 /** A silent agent takes three seconds to report, so a round stops reading addresses after this time. */
 const READ_LIMIT_MS = 20_000
 /** A round reads this many start pages, all at once. */

@@ -15,7 +15,9 @@ import {
 import { decideRestart, type RestartDecision } from '../../../core/guests/applications/restart.ts'
 import {
   collectRestartEvidence,
+  followOverdueIds,
   isUncured,
+  listOverdueIds,
   listRecentRestarts,
   mayRestart,
   type RestartContext,
@@ -76,6 +78,7 @@ export class ApplicationRestarts {
     let context: RestartContext | undefined
     for (const guest of guests.filter((each) => this.#needsDecision(each))) {
       context ??= this.#tracker.createRestartContext(surroundings)
+      this.#tracker.update(guest, { restart: followOverdueIds(this.#tracker.get(guest)) })
       const decision = this.#decide(guest, context)
       if (decision.action === 'restart') due.push(guest)
       else this.#record(guest, decision)
@@ -105,7 +108,8 @@ export class ApplicationRestarts {
     const restartHold = 'hold' in decision ? decision.hold : undefined
     if (restartHold !== undefined && restartHold.code !== observations.restartHold?.code)
       this.#reportHold(guest, restartHold, decision.reset)
-    this.#tracker.observe(guest, { restartHold })
+    const restartWait = decision.action === 'wait' ? decision.wait : restartHold && { hold: restartHold }
+    this.#tracker.observe(guest, { restartHold, restartWait })
     switch (decision.action) {
       case 'announce':
         return this.#tracker.update(guest, { restart: this.#createRestart(guest) })
@@ -118,11 +122,19 @@ export class ApplicationRestarts {
       case 'extend':
         return this.#tracker.update(guest, { restart: this.#toStage(guest, 'sent') })
       case 'fail':
-        return this.#fail(guest, decision.sentence)
+        return decision.wasCancelled
+          ? this.#endCancellation(guest, decision.sentence)
+          : this.#fail(guest, decision.sentence)
       case 'withdraw':
       case 'end':
         return this.#endRestart(guest)
     }
+  }
+
+  /** The outage rings as after a failed restart, but nothing has been tried that could be reported as a failure. */
+  #endCancellation(guest: GuestModel, sentence: string): void {
+    const { restart } = this.#tracker.get(guest).record
+    this.#tracker.update(guest, { restart: restart && { ...restart, stage: 'failed', sentence, wasCancelled: true } })
   }
 
   #endRestart(guest: GuestModel): void {
@@ -238,6 +250,7 @@ export class ApplicationRestarts {
     const watched = this.#tracker.get(guest)
     const isCommitted = this.#tracker.commit(guest, {
       restart,
+      restartedOutageMs: restart?.outageMs,
       restarts: [...listRecentRestarts(watched), watched.now],
       rebootRequestedS: getNodeTimes(model, guest.node).nowS,
     })
@@ -281,14 +294,16 @@ export class ApplicationRestarts {
   }
 
   #createRestart(guest: GuestModel): ApplicationRestart {
-    const { record, now } = this.#tracker.get(guest)
+    const watched = this.#tracker.get(guest)
+    const { record, now } = watched
     const outageMs = Math.max(...record.down.map((down) => down.outageMs))
     const earlier = record.restart && { ...record.restart, earlier: undefined }
-    return { stage: 'announced', at: now, announcedMs: Math.floor(now.wallMs), outageMs, earlier }
+    const overdueIds = listOverdueIds(watched)
+    return { stage: 'announced', at: now, announcedMs: Math.floor(now.wallMs), outageMs, overdueIds, earlier }
   }
 
   #toStage(guest: GuestModel, stage: ApplicationRestart['stage'], sentence?: string): ApplicationRestart | undefined {
     const { record, now } = this.#tracker.get(guest)
-    return record.restart && { ...record.restart, stage, at: now, sentence }
+    return record.restart && { ...record.restart, stage, at: now, sentence, overdueIds: undefined }
   }
 }

@@ -224,7 +224,7 @@ test.each([
 
 deepTest.each([
   [3, ['WARNING', 'RESOLVED']],
-  [10, ['WARNING', 'WARNING', 'RESOLVED']],
+  [10, ['WARNING', 'RESOLVED']],
 ])(
   'a watchdog that restarts %i minutes after a death measures it afresh, and restarts the guest',
   async (minutes, expected) => {

@@ -12,6 +12,8 @@ export class Phone {
   readonly requests: SendRequest[] = []
   readonly answers: string[] = []
   reads = 0
+  /** When the first message with a button arrived, in the site's time. */
+  firstButtonMs: number | undefined
   readFailure: { sentence: string; isFinal?: boolean } | undefined
   isPrivate = true
   isPrivacyUnknown = false
@@ -34,6 +36,7 @@ export class Phone {
         send: async (request, signal) => {
           if (this.#killingStep === 'sending') return this.#kill()
           this.requests.push(request)
+          if (request.buttons !== undefined) this.firstButtonMs ??= site.time.nowMs
           if (this.#killingStep === 'sent') return this.#kill()
           const ref = (request.isSilentEdit && request.edit) || String(this.requests.length)
           return audience?.send(request, signal) ?? { ok: true, ref }

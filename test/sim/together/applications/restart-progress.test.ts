@@ -1,0 +1,72 @@
+import { expect, test } from 'vitest'
+import { loadGuestDetails } from '../../../../src/http/page/guests.ts'
+import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
+import { Audience } from '../../problems/audience.ts'
+import { MINUTE } from '../../setup.ts'
+import { open } from './night.ts'
+
+const JELLYFIN = { vmid: 103, checks: [{ port: 8096, name: 'Jellyfin' }] }
+const TITLE = 'Jellyfin in minecraft (103) is down'
+
+async function openOutage(restart) {
+  const audience = new Audience()
+  const night = await open({ guests: [{ ...JELLYFIN, restart }] }, { audience })
+  const { act, wait, posts, daemon } = night
+  act('application-die')
+  await wait(9, () => posts().length > 0)
+  await wait(1.2)
+  return {
+    ...night,
+    /** Returns the titles of all posts and edits about the guest, on a channel that edits. */
+    listTitles: () =>
+      audience.on('discord').flatMap(({ text }) => (text.includes('minecraft') ? text.split('\n')[0] : [])),
+    readCard: async () => (await createOverviewBuilder(daemon())()).problems.find(({ title }) => title.includes('103')),
+    readRestart: async () => (await loadGuestDetails(daemon(), 'main/qemu/103')).applications.restart,
+  }
+}
+
+test('the page counts down to a restart, and its message is not edited meanwhile', async () => {
+  const { wait, daemon, requests, listTitles, readCard, readRestart } = await openOutage(true)
+  const { title, due } = await readCard()
+  expect([title, due.what]).toEqual([TITLE, 'restart'])
+  const dueMs = Date.parse((await readRestart()).due)
+  await wait(3)
+  expect(Math.abs((await readCard()).due.at - due.at)).toBeLessThanOrEqual(1000)
+  expect(listTitles()).toEqual([expect.stringContaining('will be restarted in five minutes')])
+  await wait(5, () => requests().length > 0)
+  expect((daemon().now().wallMs - dueMs) / MINUTE).toBeCloseTo(0.5, 0)
+  expect(await readCard()).toMatchObject({ title: TITLE, due: undefined })
+})
+
+test('a hold replaces the countdown of a restart', async () => {
+  const { site, wait, readCard, readRestart } = await openOutage(true)
+  void site.ask('pause', (daemon) => daemon.order({ order: 'pause', target: '*', by: 'anna', reason: '' }))
+  await wait(1.2)
+  expect(await readCard()).toMatchObject({ doing: expect.stringMatching(/on hold.*paused/), due: undefined })
+  expect(await readRestart()).toMatchObject({ due: undefined, hold: { code: 'paused' } })
+})
+
+test('a restart that a silence has cancelled is called neither failed nor announced, and its outage rings afterwards', async () => {
+  const { wait, daemon, levels, requests, listTitles, readCard, readRestart } = await openOutage(true)
+  const count = listTitles().length
+  daemon().alerting.createSilence({ matchers: ['guest=qemu/103'], forMs: 4 * MINUTE, by: 'anna', comment: '' })
+  await wait(2)
+  expect((await readCard()).title).toBe(TITLE)
+  await wait(6)
+  expect(await readRestart()).toMatchObject({ stage: 'cancelled', failure: undefined })
+  expect(listTitles().slice(count).join()).not.toMatch(/announced|will be restarted/)
+  expect(
+    daemon()
+      .events({ limit: 100 })
+      .map(({ code }) => code),
+  ).not.toContain('guest-restart-failed')
+  expect([requests(), levels().at(-1)]).toEqual([[], 'CRITICAL'])
+})
+
+test('the overview shows a restart that was allowed after its application had rung', async () => {
+  const { wait, choose, requests, readCard } = await openOutage(undefined)
+  choose({ do: 'allow-restart', isAllowed: true })
+  await wait(8, () => requests().length > 0)
+  await wait(0.2)
+  expect((await readCard()).doing).toBe('minecraft (103) is being restarted')
+})
