@@ -7,7 +7,7 @@ import { listNames, readScreen } from './screens.ts'
 const TOLERANCE_MS = MINUTE_MS
 /** A time in whole minutes may have been rounded. */
 const ROUNDING_MS = MINUTE_MS / 2
-const RESTART_TIME = /will be restarted[^.]*? in (?:about )?(five|\d+) min/
+const RESTART_TIME = /(?:will be restarted|you are working in [^.]*, restart) in (?:about )?(five|\d+) min/
 
 type Countdown = {
   readonly about: string
