@@ -57,7 +57,7 @@ test('an application that dies while its owner reads the first list rings, and i
   await call('confirmApplications', { by: 'anna', answers: [{ ...JELLYFIN, rings: true }] })
   await wait(6)
   expect(levels()).toEqual(['CRITICAL'])
-  expect(posts()[0]).toMatch(/Jellyfin.* is down\nCheck .*"Restart guest".* The probes of [^\n]*refused\.\n/)
+  expect(posts()[0]).toMatch(/Jellyfin.* is down\nThe probes of [^\n]*refused\.\nCheck .*"Restart guest"/)
   void site.ask('a restart', (daemon) => daemon.applicationChoices().restart({ ...JELLYFIN, by: 'anna' }))
   await wait(1)
   expect(requests()).toEqual(['reboot'])
