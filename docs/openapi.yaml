@@ -1189,6 +1189,59 @@ paths:
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
+  /api/v1/alerts/{id}/silence:
+    post:
+      tags: [ alerts ]
+      operationId: silenceProblem
+      description: |-
+        Silences the problem of an alert for a limited time: its subject for the whole time, and its consequences while the cause lasts.
+
+        On the HTTP port, the caller must have the operator role.
+      security:
+        - token: [ operator ]
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema: { type: integer }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                by: { type: string, pattern: "^[\\w.:@-]{1,64}$" }
+                forMs: { type: integer, minimum: 1000, maximum: 31622400000, description: the duration of the silence in milliseconds }
+                comment: { default: "", type: string, maxLength: 500, pattern: "^\\P{Cc}*$" }
+              required: [ by, forMs ]
+              additionalProperties: false
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                  id: { description: the ID of the new silence, type: integer }
+                required: [ ok, code, sentence ]
+        "409":
+          description: The request was refused. The `ok` field in the response is false.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  ok: { type: boolean }
+                  code: { type: string }
+                  sentence: { type: string }
+                  id: { description: the ID of the new silence, type: integer }
+                required: [ ok, code, sentence ]
+        default: { $ref: "#/components/responses/Error" }
   /api/v1/alerts/{id}/ignore:
     post:
       tags: [ alerts ]
@@ -5366,6 +5419,7 @@ components:
           type: array
           items: { type: string }
           description: label matchers; an alert is silenced if it matches all of them
+        problem: { description: the title of the problem that is silenced; such a silence has no matchers, type: string }
         started: { $ref: "#/components/schemas/Past" }
         ends: { $ref: "#/components/schemas/Future" }
         by: { type: string }

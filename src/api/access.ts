@@ -47,6 +47,7 @@ export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = 
   acknowledge: { requiredAccess: 'operator' },
   unacknowledge: { requiredAccess: 'operator' },
   silence: { requiredAccess: 'operator' },
+  silenceProblem: { requiredAccess: 'operator' },
   ignore: { requiredAccess: 'operator' },
   endSilence: { requiredAccess: 'operator' },
   replay: { requiredAccess: 'operator' },

@@ -180,6 +180,7 @@ export const alertChangeResponse = z.object({ ok: z.boolean(), code: z.string(),
 export const silenceSchema = z.object({
   id: z.int(),
   matchers: z.array(z.string()).describe('label matchers; an alert is silenced if it matches all of them'),
+  problem: z.string().optional().describe('the title of the problem that is silenced; such a silence has no matchers'),
   started: pastTimeSchema,
   ends: futureTimeSchema,
   by: z.string(),
@@ -187,7 +188,7 @@ export const silenceSchema = z.object({
 })
 export type Silence = z.infer<typeof silenceSchema>
 
-const ignoreRuleSchema = silenceSchema.omit({ matchers: true, ends: true }).extend({
+const ignoreRuleSchema = silenceSchema.omit({ matchers: true, problem: true, ends: true }).extend({
   what: z.string(),
   risk: z.string().optional().describe('the ID of the risk that the rule accepts'),
 })
@@ -210,6 +211,8 @@ export const silenceRequest = z.strictObject({
   forMs: durationMsSchema.describe('the duration of the silence in milliseconds'),
   comment: commentSchema,
 })
+
+export const problemSilenceRequest = silenceRequest.omit({ matchers: true })
 
 export const silenceResponse = alertChangeResponse.extend({
   id: z.int().optional().describe('the ID of the new silence'),
@@ -415,6 +418,16 @@ export const ALERT_ROUTES = {
     on: 'socket',
     description: 'Mutes matching alerts for a limited time. Muted alerts are still recorded.',
     body: silenceRequest,
+    response: silenceResponse,
+    refusalStatus: 409,
+  },
+  silenceProblem: {
+    method: 'POST',
+    path: '/api/v1/alerts/:id/silence',
+    on: 'socket',
+    description:
+      'Silences the problem of an alert for a limited time: its subject for the whole time, and its consequences while the cause lasts.',
+    body: problemSilenceRequest,
     response: silenceResponse,
     refusalStatus: 409,
   },

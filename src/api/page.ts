@@ -204,8 +204,10 @@ export type ProblemRow = Pick<
   readonly name?: string
   /** The screen of the problem's subject, such as its host. */
   readonly link?: { readonly screen: string; readonly id?: string }
-  /** The alert that represents this problem. Acknowledging or silencing the problem acts on this alert. */
-  readonly alert?: Pick<AlertRow, 'id' | 'matchers' | 'ignorable'>
+  /** The alert by which an order names this problem. */
+  readonly alert?: Pick<AlertRow, 'id' | 'silenceId'>
+  /** The alert that "Ignore" is about. */
+  readonly subjectAlert?: Pick<AlertRow, 'id' | 'ignorable'>
   /** The action that may resolve the problem. */
   readonly remedy?: Action
   /** The actions for the guests that are down, other than the problem's own subject. */
@@ -488,6 +490,8 @@ export type AlertRow = Pick<Alert, 'id' | 'severity' | 'name' | 'summary' | 'ign
   readonly host?: string
   readonly acknowledgedBy?: string
   readonly muted?: 'silence' | 'ignore' | 'inhibition'
+  /** The silence that mutes it, unless that is an ignore rule. */
+  readonly silenceId?: number
   readonly remedy?: AlertRemedy
   readonly restart?: RestartAction
   readonly downAfterOffers?: readonly DownAfterOffer[]
@@ -515,10 +519,11 @@ export function buildSilenceMatchers(labels: Alert['labels']): string[] {
 
 export type SilenceRow = {
   readonly id: number
-  readonly matchers: readonly string[]
+  /** What is silenced or ignored. */
+  readonly name: string
   readonly ends: ServerTimeMs
-  /** A description of the ignored alert. It is set only for an ignore rule. */
-  readonly ignored?: string
+  /** Set only for an ignore rule. */
+  readonly ignored?: true
   /** Set if the silence mutes a guest. */
   readonly guest?: { readonly id: string; readonly name: string }
   readonly by: string
@@ -636,6 +641,7 @@ export type Action =
     }
   /** Ignores an alert for the subject `name`, or accepts a risk. */
   | { readonly order: 'ignore'; readonly id: number | string; readonly name?: string; readonly comment?: string }
+  | { readonly order: 'silence-problem'; readonly id: number; readonly forMs: number; readonly comment?: string }
   | { readonly order: 'unacknowledge'; readonly id: number }
   | { readonly order: 'end-silence' | 'unignore' | 'unmute'; readonly id: number }
   | { readonly order: 'drill'; readonly channel?: string }

@@ -80,6 +80,10 @@ describe('alerts', () => {
       ['unacknowledge', 11, 'cli:anna'],
     ],
     [
+      ['silence', '11', '--for', '2h'],
+      ['silenceProblem', 11, { by: 'cli:anna', forMs: 7_200_000, comment: '' }],
+    ],
+    [
       ['unsilence', '3'],
       ['endSilence', 3, 'cli:anna'],
     ],

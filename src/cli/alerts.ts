@@ -99,11 +99,12 @@ export async function createSilence(
   if (!duration.ok) return fail(cli, duration)
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
-  const matchers = await resolveMatchers(found.client, texts, (text) =>
-    cli.terminal.err(`Warning: ${sanitizeLine(text)}`),
-  )
-  const body = { by: requesterName(cli.env), matchers, forMs: duration.ms, comment: options.comment }
-  const reply = await found.client.call('silence', { body })
+  const { client } = found
+  const body = { by: requesterName(cli.env), forMs: duration.ms, comment: options.comment }
+  const warn = (text: string) => cli.terminal.err(`Warning: ${sanitizeLine(text)}`)
+  const reply = /^[1-9]\d{0,14}$/.test(texts.join(' '))
+    ? await client.call('silenceProblem', { id: Number(texts[0]), body })
+    : await client.call('silence', { body: { ...body, matchers: await resolveMatchers(client, texts, warn) } })
   const id = reply.ok && reply.value.ok ? reply.value.id : undefined
   return printActionResult(
     cli,

@@ -179,6 +179,7 @@ export function createSocketApp(deps: AppOptions & { readonly closeSignal: Abort
 function restrictRoutesToLeader(app: Hono, pair: PairControl): void {
   for (const name of [
     'silence',
+    'silenceProblem',
     'ignore',
     'endSilence',
     'chooseApplication',

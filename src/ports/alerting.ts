@@ -1,6 +1,7 @@
 import type { AlertUpdate, Delivery, InboxItem, Incident, Silence, TimelineEntry } from '../core/alert-catalog/types.ts'
 import type { ProblemRecord } from '../core/problems/grouping/record.ts'
 import type { ProblemMemory } from '../core/problems/grouping/types.ts'
+import type { ProblemSilencePlan } from '../core/problems/silences.ts'
 import type { Risk } from '../core/risk-catalog/risk.ts'
 import type { ChannelQueue, DeliveryQuery, IncidentQuery } from './alert-store.ts'
 import type { CommitOutcome } from './journal.ts'
@@ -21,6 +22,8 @@ export type SilenceRequest = {
   readonly by: string
   readonly comment: string
 }
+
+export type ProblemSilenceRequest = Omit<SilenceRequest, 'matchers'>
 
 /** With `ring`, the channels that reach a phone get a test that is as loud as a critical alert. */
 export type ChannelTestOptions = { readonly ring?: boolean }
@@ -148,6 +151,9 @@ export interface Alerting {
   /** Reports whether the routes lead such an alert to a channel. */
   hasChannelFor?(alert: Pick<Incident, 'labels' | 'severity'>): boolean
   createSilence(request: SilenceRequest): AlertingResponse & { readonly id?: number }
+  /** Says what `silenceProblem` would cover. Returns undefined if the alert is in no listed problem. */
+  planSilence(alertId: number): ProblemSilencePlan | undefined
+  silenceProblem(alertId: number, request: ProblemSilenceRequest): AlertingResponse & { readonly id?: number }
   ignore(alertId: number, by: string, comment: string): AlertingResponse & { readonly id?: number }
   acceptRisk(
     id: string,

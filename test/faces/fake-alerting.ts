@@ -100,6 +100,15 @@ export class FakeAlerting implements Alerting {
     return this.answer.ok ? { ...this.answer, id: 7 } : this.answer
   }
 
+  planSilence(): undefined {
+    return undefined
+  }
+
+  silenceProblem(id: number, request: Omit<SilenceRequest, 'matchers'>): AlertingResponse & { readonly id?: number } {
+    this.asked.push(['silenceProblem', id, request])
+    return this.answer.ok ? { ...this.answer, id: 7 } : this.answer
+  }
+
   ignore(id: number, by: string, comment: string): AlertingResponse & { readonly id?: number } {
     this.asked.push(['ignore', id, by, comment])
     return this.answer.ok ? { ...this.answer, id: 7 } : this.answer

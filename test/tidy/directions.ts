@@ -33,7 +33,7 @@ const PRESENCE = 'core/power/presence/'
 const PRESENCE_FEEDERS = ['core/decide.ts', 'core/evidence/observe.ts']
 
 /** The stages that a message about a problem passes through. `list.ts` runs them for the page and for `status`. */
-const PROBLEM_STAGES = ['down/', 'grouping/', 'loudness/', 'wording/', 'posting/', 'past/', 'list.ts']
+const PROBLEM_STAGES = ['down/', 'grouping/', 'loudness/', 'wording/', 'posting/', 'past/', 'list.ts', 'silences.ts']
 const findProblemStage = (path: string) =>
   PROBLEM_STAGES.findIndex((stage) => path.startsWith(`core/problems/${stage}`))
 

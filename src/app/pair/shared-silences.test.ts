@@ -69,3 +69,13 @@ test('two risks that one person has accepted without a comment both reach a foll
   const stored = follower.store.transact((rows) => rows.silences(follower.now.wallMs)).value
   expect(stored.map(({ risk }) => risk.id).sort()).toEqual(['nobody-outside', 'one-channel'])
 })
+
+test('a silence on a problem reaches a follower with what it covers', () => {
+  const [leader, follower] = [instance(0), instance(0)]
+  const covered = { subjects: ['a1'], consequences: ['b2'], announcedGuests: [], host: 'pve2' }
+  const problem = { title: 'pve2 is down', causeId: 'host/pve2', severity: 'critical', ...covered } as const
+  const silence = { matchers: [], problem, by: 'anna', comment: '', startsMs: 0, endsMs: leader.now.wallMs + 60_000 }
+  leader.store.transact((rows) => rows.insertSilence(silence))
+  follower.side.replace(leader.side.read() ?? new Map())
+  expect(follower.store.transact((rows) => rows.silences(follower.now.wallMs)).value).toMatchObject([{ problem }])
+})

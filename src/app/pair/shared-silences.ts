@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Silence } from '../../core/alert-catalog/types.ts'
-import { isAcceptedRisk } from '../../core/alerts/routing/muting.ts'
+import { isAcceptedRisk, isSilencedProblem } from '../../core/alerts/routing/muting.ts'
 import { isRecord } from '../../core/json.ts'
 import { type RowsByEtcdKey, rowKey } from '../../core/pair/rows.ts'
 import { isInstant } from '../../core/pair/shared-clock.ts'
@@ -16,7 +16,7 @@ const SILENCE_KEY_PREFIX = rowKey('silences', '')
  */
 const END_TIME_TOLERANCE_MS = 1_000
 
-type SharedSilence = Pick<Silence, 'matchers' | 'by' | 'comment' | 'isIgnoreRule' | 'risk'> & {
+type SharedSilence = Pick<Silence, 'matchers' | 'by' | 'comment' | 'isIgnoreRule' | 'risk' | 'problem'> & {
   readonly endsAt: Instant
 }
 
@@ -47,23 +47,31 @@ export function createSilenceReplicator(
 }
 
 /** Returns a key derived from the content of a silence, because each instance assigns its own IDs. */
-function computeSilenceKey({ matchers, by, comment, isIgnoreRule, risk }: Omit<SharedSilence, 'endsAt'>): string {
+function computeSilenceKey({
+  matchers,
+  by,
+  comment,
+  isIgnoreRule,
+  risk,
+  problem,
+}: Omit<SharedSilence, 'endsAt'>): string {
   return (
     SILENCE_KEY_PREFIX +
     createHash('sha256')
-      .update(JSON.stringify([matchers, by, comment, isIgnoreRule, risk]))
+      .update(JSON.stringify([matchers, by, comment, isIgnoreRule, risk, ...(problem === undefined ? [] : [problem])]))
       .digest('hex')
       .slice(0, 16)
   )
 }
 
-function toSharedSilence({ matchers, by, comment, isIgnoreRule, risk, endsMs }: Silence): SharedSilence {
-  return { matchers, by, comment, isIgnoreRule, risk, endsAt: { wallMs: endsMs, bootId: '', monoMs: 0 } }
+function toSharedSilence({ matchers, by, comment, isIgnoreRule, risk, problem, endsMs }: Silence): SharedSilence {
+  return { matchers, by, comment, isIgnoreRule, risk, problem, endsAt: { wallMs: endsMs, bootId: '', monoMs: 0 } }
 }
 
 function isSharedSilence(row: unknown): row is SharedSilence {
   if (!isRecord(row) || !Array.isArray(row.matchers) || !isInstant(row.endsAt)) return false
   if (row.risk !== undefined && !isAcceptedRisk(row.risk)) return false
+  if (row.problem !== undefined && !isSilencedProblem(row.problem)) return false
   return [...row.matchers, row.by, row.comment].every((text) => typeof text === 'string')
 }
 
@@ -79,13 +87,14 @@ function replaceSilences(rows: AlertRows, desiredRows: RowsByEtcdKey, nowMs: num
     rows.updateSilence({ ...silence, endsMs: Math.round(endsMs ?? nowMs) })
     hasChanged = true
   }
-  for (const { matchers, by, comment, isIgnoreRule, risk, endsAt } of missing.values()) {
+  for (const { matchers, by, comment, isIgnoreRule, risk, problem, endsAt } of missing.values()) {
     rows.insertSilence({
       matchers,
       by,
       comment,
       isIgnoreRule,
       risk,
+      problem,
       startsMs: nowMs,
       endsMs: Math.round(endsAt.wallMs),
     })

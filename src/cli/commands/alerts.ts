@@ -14,6 +14,7 @@ const EXAMPLES = `
 Examples:
   proxmox-watchdog alerts list
   proxmox-watchdog alerts ack 17 --comment "on my way"
+  proxmox-watchdog alerts silence 17 --for 12h
   proxmox-watchdog alerts silence host=nas --for 2h --comment "new disks"
   proxmox-watchdog alerts silence alertname=PveGuestDown guest=104 --for 1h
   proxmox-watchdog alerts ignore 17 --comment "a test VM that needs no backup"
@@ -72,10 +73,10 @@ function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
     })
   alerts
     .command('silence')
-    .description('temporarily mute matching alerts; they are still recorded')
+    .description('temporarily mute matching alerts, or the problem of an alert; they are still recorded')
     .argument(
       '<matcher...>',
-      'name=value, name!=value, name=~pattern or name!~pattern; all must match; guest= takes a number or a name',
+      'name=value, name!=value, name=~pattern or name!~pattern; all must match; guest= takes a number or a name; or the ID of an alert',
     )
     .requiredOption('--for <duration>', 'how long the silence lasts, such as 2h')
     .option('--comment <text>', 'the reason for the silence')

@@ -175,9 +175,9 @@ export function silencesTable(
     { title: 'BY', dropPriority: 1 },
     { title: 'COMMENT', isFreeText: true },
   ]
-  const rows = silences.map(({ id, matchers, ends, by, comment }): Cell[] => [
+  const rows = silences.map(({ id, matchers, problem, ends, by, comment }): Cell[] => [
     String(id),
-    truncateLine(matchers.join(', '), MAX_MATCHERS_LENGTH),
+    truncateLine(problem ?? matchers.join(', '), MAX_MATCHERS_LENGTH),
     formatTimeUntil(ends.inMs),
     by,
     truncateLine(comment, MAX_MATCHERS_LENGTH),

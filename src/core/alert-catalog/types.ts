@@ -126,6 +126,24 @@ export type Silence = {
   readonly isIgnoreRule?: true
   /** The risk that an ignore rule accepts. Such a rule has no matchers. */
   readonly risk?: AcceptedRisk
+  /** The problem that is silenced. Such a silence has no matchers. */
+  readonly problem?: SilencedProblem
+}
+
+/** What a silence on a problem covers. It holds no row IDs, because the instances of a pair share it. */
+export type SilencedProblem = {
+  readonly title: string
+  readonly causeId: string
+  /** The problem's severity when it was silenced. */
+  readonly severity: AlertSeverity
+  /** The fingerprints of the alerts that are covered for the whole time. */
+  readonly subjects: readonly string[]
+  /** The fingerprints of the alerts that are covered while the cause lasts. */
+  readonly consequences: readonly string[]
+  /** The host whose failure is covered for the whole time, whichever alert reports it. */
+  readonly host?: string
+  /** The guests, such as `main/lxc/105`, whose dead applications only an announced restart has reported so far. */
+  readonly announcedGuests: readonly string[]
 }
 
 /** `alerts` has the labels of the alerts that report the risk. */

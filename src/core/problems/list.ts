@@ -1,5 +1,5 @@
 import { severityRank } from '../alert-catalog/severity.ts'
-import type { Incident, Silence } from '../alert-catalog/types.ts'
+import type { Incident, Labels, Silence } from '../alert-catalog/types.ts'
 import { createIgnoreFilter } from '../alerts/routing/ignoring.ts'
 import { findGuestsDownMs } from './down/guest-alerts.ts'
 import { followDown } from './down/records.ts'
@@ -27,6 +27,31 @@ export function listProblems(
   notices: readonly Incident[] = [],
 ): readonly ListedProblem[] {
   const isIgnored = createIgnoreFilter(silences)
+  const { site, causes, groups } = groupAlerts(stored, firing, isIgnored)
+  const relevantNotices = notices.filter(({ labels }) => !isIgnored(labels))
+  const noticesByCause = groupNotices(site, relevantNotices, causes)
+  const problems = groups.map(({ cause, members }) => {
+    const downMs = cause.downMs ?? findGuestsDownMs(members.map(({ alert }) => alert))
+    const before = site.downtimesByCause?.[listParts(cause)[0]?.id ?? cause.id]
+    const downtime = downMs === undefined ? undefined : followDowntime(site, before, downMs)
+    const situation = toSituation({ cause, downtime }, members, site.down.records, site.now.wallMs)
+    const allMembers = [...members, ...listParts(cause).flatMap(({ id }) => noticesByCause.get(id) ?? [])]
+    return {
+      ...toProblem(situation),
+      ...describeRestartProgress({ cause, members }, site.now.wallMs),
+      sinceMs: findSinceMs(site, { cause, members }),
+      hasRingReason: listRingReasons({ ...situation, members: allMembers }).length > 0,
+    }
+  })
+  return problems.sort((a, b) => rankProblem(b) - rankProblem(a) || a.sinceMs - b.sinceMs)
+}
+
+/** Groups the current alerts by cause, with one group for each problem of the list. */
+export function groupAlerts(
+  stored: ProblemContext,
+  firing: readonly Incident[],
+  isIgnored: (labels: Labels) => boolean,
+) {
   const allAlerts = listCurrentAlerts(stored, firing)
   const site = { ...stored, down: followDown(stored, allAlerts, stored.down) }
   const alerts = allAlerts.filter(({ labels }) => !isIgnored(labels)).map(withListedWords)
@@ -44,22 +69,7 @@ export function listProblems(
     groups.set(cause.id, group)
     causesByIncident.set(alert.id, cause)
   }
-  const relevantNotices = notices.filter(({ labels }) => !isIgnored(labels))
-  const noticesByCause = groupNotices(site, relevantNotices, causes)
-  const problems = joinOutages([...groups.values()]).map(({ cause, members }) => {
-    const downMs = cause.downMs ?? findGuestsDownMs(members.map(({ alert }) => alert))
-    const before = site.downtimesByCause?.[listParts(cause)[0]?.id ?? cause.id]
-    const downtime = downMs === undefined ? undefined : followDowntime(site, before, downMs)
-    const situation = toSituation({ cause, downtime }, members, site.down.records, site.now.wallMs)
-    const allMembers = [...members, ...listParts(cause).flatMap(({ id }) => noticesByCause.get(id) ?? [])]
-    return {
-      ...toProblem(situation),
-      ...describeRestartProgress({ cause, members }, site.now.wallMs),
-      sinceMs: findSinceMs(site, { cause, members }),
-      hasRingReason: listRingReasons({ ...situation, members: allMembers }).length > 0,
-    }
-  })
-  return problems.sort((a, b) => rankProblem(b) - rankProblem(a) || a.sinceMs - b.sinceMs)
+  return { site, causes, groups: joinOutages([...groups.values()]) }
 }
 
 function withListedWords(alert: ProblemAlert): ProblemAlert {

@@ -4,6 +4,7 @@ import type { AlertPolicy } from '../../core/alerts/policy.ts'
 import { selectReceivers } from '../../core/alerts/routing/routing.ts'
 import type { SubjectChange } from '../../core/cluster/identities.ts'
 import type { ProblemMemory } from '../../core/problems/grouping/types.ts'
+import type { ProblemSilencePlan } from '../../core/problems/silences.ts'
 import type { Risk } from '../../core/risk-catalog/risk.ts'
 import type { CancelButtons } from '../../core/state/features/applications.ts'
 import { getRoundState } from '../../core/state/initial.ts'
@@ -18,6 +19,7 @@ import {
   type DrillReport,
   type IncidentDetail,
   type IncomingHeartbeat,
+  type ProblemSilenceRequest,
   REMOVED_CHANNEL_TYPE,
   type SilenceRequest,
 } from '../../ports/alerting.ts'
@@ -33,12 +35,14 @@ import { withCurrentTexts } from './descriptions.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { MutingSweep } from './intake/incidents.ts'
 import { MuteTracker } from './intake/muting.ts'
+import { planSilence } from './intake/problem-silences.ts'
 import {
   executeAccept,
   executeAcknowledge,
   executeIgnore,
   executeReplay,
   executeSilence,
+  executeSilenceProblem,
   executeSubjectChanges,
   executeUnacknowledge,
   executeUnsilence,
@@ -393,6 +397,15 @@ export class AlertPath implements Alerting {
 
   createSilence(request: SilenceRequest): AlertingResponse & { readonly id?: number } {
     return unwrapCommandResult(this.#transactions.run((tx) => executeSilence(tx, request)))
+  }
+
+  planSilence(alertId: number): ProblemSilencePlan | undefined {
+    const result = this.#transactions.run((tx) => planSilence(tx, alertId))
+    return result.ok ? result.value : undefined
+  }
+
+  silenceProblem(alertId: number, request: ProblemSilenceRequest): AlertingResponse & { readonly id?: number } {
+    return unwrapCommandResult(this.#transactions.run((tx) => executeSilenceProblem(tx, alertId, request)))
   }
 
   ignore(alertId: number, by: string, comment: string): AlertingResponse & { readonly id?: number } {

@@ -158,7 +158,13 @@ export class Dispatcher {
     const delayMs = dueMs === undefined ? MAX_SLEEP_MS : dueMs - this.#deps.transactions.nowMs()
     return Math.max(
       MIN_SLEEP_MS,
-      Math.min(MAX_SLEEP_MS, delayMs, this.#problems.maxSleepMs, this.#deps.buttons.maxSleepMs),
+      Math.min(
+        MAX_SLEEP_MS,
+        delayMs,
+        this.#problems.maxSleepMs,
+        this.#deps.sweep.maxSleepMs,
+        this.#deps.buttons.maxSleepMs,
+      ),
     )
   }
 

@@ -1,4 +1,4 @@
-import type { Delivery, Incident } from '../../core/alert-catalog/types.ts'
+import type { Delivery, Incident, Silence } from '../../core/alert-catalog/types.ts'
 import { listIncidentIds } from '../../core/alerts/delivery/events.ts'
 import { withoutProgress } from '../../core/alerts/delivery/outcome.ts'
 import { acknowledgeIncident, getAlertSummary, withdrawAcknowledgement } from '../../core/alerts/incidents/incident.ts'
@@ -7,17 +7,20 @@ import { findMutedGuest } from '../../core/alerts/routing/guest-mute.ts'
 import { buildIgnoreRule, describeIgnoreRule, listChangedRules } from '../../core/alerts/routing/ignoring.ts'
 import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { describeMatchingAlerts, isIgnoreRule } from '../../core/alerts/routing/muting.ts'
+import { isCopyOfAlert, nameSilence, type Surroundings } from '../../core/alerts/routing/silence-names.ts'
 import type { SubjectChange } from '../../core/cluster/identities.ts'
-import { formatCount, formatDurationText } from '../../core/format.ts'
+import { capitalize, formatCount, formatDurationText } from '../../core/format.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 import type { Risk } from '../../core/risk-catalog/risk.ts'
 import { buildAcceptance } from '../../core/risks/acceptance.ts'
 import { DAY_MS } from '../../core/time.ts'
 import type { AlertStore, TransactionResult } from '../../ports/alert-store.ts'
-import type { AlertingResponse, SilenceRequest } from '../../ports/alerting.ts'
+import type { AlertingResponse, ProblemSilenceRequest, SilenceRequest } from '../../ports/alerting.ts'
 import type { AlertingObservation, AlertingSetup } from './deps.ts'
+import { withCurrentTexts } from './descriptions.ts'
 import { reviewIncidentNotifications } from './grouping/notifications.ts'
 import { writeIncidentChange } from './intake/incidents.ts'
+import { MAX_EXAMINED_ALERTS, planSilence } from './intake/problem-silences.ts'
 import { listReach } from './problems/reach.ts'
 import { listRelatedIncidentIds } from './problems/records.ts'
 import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from './transaction-runner.ts'
@@ -105,14 +108,14 @@ function readStored(tx: AlertTransaction, reach: readonly Incident[]): readonly 
 
 const MAX_SILENCE_MS = 366 * DAY_MS
 const MAX_MATCHERS = 50
-const MAX_EXAMINED_ALERTS = 1_000
 
 /** Creates a silence. Matching alerts are still recorded, but no notifications are sent. */
 export function executeSilence(tx: AlertTransaction, request: SilenceRequest): OrderResponse {
   return runOrder(tx, request.by, request.comment, () => createSilence(tx, request))
 }
 
-function createSilence(tx: AlertTransaction, { matchers, forMs, by, comment }: SilenceRequest): OrderOutcome {
+function createSilence(tx: AlertTransaction, request: SilenceRequest): OrderOutcome {
+  const { matchers, forMs } = request
   if (matchers.length === 0)
     return failure(
       'invalid-matcher',
@@ -127,25 +130,48 @@ function createSilence(tx: AlertTransaction, { matchers, forMs, by, comment }: S
     const parsed = parseMatcher(text)
     if (!parsed.ok) return failure('invalid-matcher', parsed.sentence)
   }
-  if (!(forMs > 0 && forMs <= MAX_SILENCE_MS)) {
-    return failure(
-      'invalid-time',
-      `The silence duration must be greater than zero and no longer than ${formatDurationText(MAX_SILENCE_MS)}.`,
-    )
-  }
+  return refuseDuration(forMs) ?? storeSilence(tx, { matchers }, request)
+}
+
+/** Silences the problem of an alert: its subject for the whole time, and its consequences while the cause lasts. */
+export function executeSilenceProblem(tx: AlertTransaction, id: number, request: ProblemSilenceRequest): OrderResponse {
+  return runOrder(tx, request.by, request.comment, () => {
+    const found = findFiringAlert(tx, id)
+    if (!found.ok) return found
+    const plan = planSilence(tx, id)
+    if (plan === undefined) return failure('no-problem', `${quoteAlerts([found.incident])} is not listed as a problem.`)
+    return refuseDuration(request.forMs) ?? storeSilence(tx, { matchers: [], problem: plan.problem }, request)
+  })
+}
+
+function refuseDuration(forMs: number): AlertingResponse | undefined {
+  if (forMs > 0 && forMs <= MAX_SILENCE_MS) return undefined
+  return failure(
+    'invalid-time',
+    `The silence duration must be greater than zero and no longer than ${formatDurationText(MAX_SILENCE_MS)}.`,
+  )
+}
+
+function storeSilence(
+  tx: AlertTransaction,
+  target: Pick<Silence, 'matchers' | 'problem'>,
+  { forMs, by, comment }: ProblemSilenceRequest,
+): OrderOutcome {
   const { rows, nowMs, effects } = tx
-  const { id } = rows.insertSilence({ matchers, startsMs: nowMs, endsMs: nowMs + Math.round(forMs), by, comment })
+  const { id } = rows.insertSilence({ ...target, startsMs: nowMs, endsMs: nowMs + Math.round(forMs), by, comment })
   tx.afterCommit(() => effects.reevaluateMuting('firing'))
-  const muted = findMutedGuest(matchers)
-  const subject =
-    muted === undefined ? `Alerts that match ${matchers.join(' and ')} are silenced` : `Guest ${muted.vmid} is muted`
-  const firing = rows.firingIncidents(0, MAX_EXAMINED_ALERTS)
-  const matching = describeMatchingAlerts(matchers, firing, firing.length === MAX_EXAMINED_ALERTS).sentence
-  return {
-    ...successResponse('silenced', `${subject} for ${formatDurationText(forMs)} (silence ${id}). ${matching}`),
-    id,
-    deed: `${muted === undefined ? `silenced alerts that match ${matchers.join(' and ')}` : `muted guest ${muted.vmid}`} for ${formatDurationText(forMs)}`,
-  }
+  const surroundings = readSurroundings(tx)
+  const { firing } = surroundings
+  const verb = findMutedGuest(target.matchers) === undefined ? 'silenced' : 'muted'
+  const deed = `${verb} ${nameSilence(target, surroundings)} for ${formatDurationText(forMs)}`
+  const matching = describeMatchingAlerts(target.matchers, firing, firing.length === MAX_EXAMINED_ALERTS)
+  const isNamed = target.problem !== undefined || isCopyOfAlert(target.matchers, firing)
+  return { ...successResponse('silenced', `${capitalize(deed)}.${isNamed ? '' : ` ${matching.sentence}`}`), id, deed }
+}
+
+function readSurroundings({ rows, setup }: AlertTransaction): Surroundings {
+  const firing = withCurrentTexts(setup, rows.firingIncidents(0, MAX_EXAMINED_ALERTS))
+  return { firing, clusters: setup.site?.().clusters ?? [] }
 }
 
 /** Ignores an alert for its guest, disk or other subject until the rule is removed. The alert need not be firing. */
@@ -156,11 +182,8 @@ export function executeIgnore(tx: AlertTransaction, alertId: number, by: string,
     if (!built.ok) return built
     const { id } = rows.insertSilence({ ...built.rule, startsMs: nowMs, by, comment })
     tx.afterCommit(() => effects.reevaluateMuting('firing'))
-    return {
-      ...successResponse('ignored', `${describeIgnoreRule(built.rule)} is now ignored.`),
-      id,
-      deed: `ignored ${describeIgnoreRule(built.rule)}`,
-    }
+    const name = nameSilence(built.rule, readSurroundings(tx))
+    return { ...successResponse('ignored', `${name} is now ignored.`), id, deed: `ignored ${name}` }
   })
 }
 
@@ -204,18 +227,11 @@ export function executeUnsilence(tx: AlertTransaction, id: number, by: string): 
     if (found === undefined) return failure('unknown-silence', `There is no silence ${id}, or it has expired.`)
     rows.updateSilence({ ...found, endsMs: nowMs })
     tx.afterCommit(() => effects.reevaluateMuting('muted'))
+    const name = nameSilence(found, readSurroundings(tx))
     if (isIgnoreRule(found))
-      return {
-        ...successResponse('silence-ended', `${describeIgnoreRule(found)} is no longer ignored.`),
-        deed: `stopped ignoring ${describeIgnoreRule(found)}`,
-      }
-    return {
-      ...successResponse(
-        'silence-ended',
-        `${by} ended silence ${id}. Notifications will be sent for any silenced alerts that are still firing.`,
-      ),
-      deed: `ended silence ${id}`,
-    }
+      return { ...successResponse('silence-ended', `${name} is no longer ignored.`), deed: `stopped ignoring ${name}` }
+    const deed = findMutedGuest(found.matchers) === undefined ? `ended the silence for ${name}` : `unmuted ${name}`
+    return { ...successResponse('silence-ended', `${capitalize(deed)}. What is still firing will be sent.`), deed }
   })
 }
 

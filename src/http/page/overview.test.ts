@@ -278,7 +278,7 @@ test('a notice about several nodes does not offer to ignore just one of them', a
       labels: { alertname: 'PveUpdatesPending', cluster: 'home', node: `pve${id}` },
     })
   const offered = async (...ids: number[]) =>
-    (await look(firing(...ids.map(notice)))).problems.map(({ alert }) => alert?.ignorable)
+    (await look(firing(...ids.map(notice)))).problems.map(({ subjectAlert }) => subjectAlert?.ignorable)
   expect([await offered(1), await offered(1, 2)]).toEqual([['node'], [undefined]])
 })
 

@@ -4,8 +4,6 @@ import { formatDurationText } from '../../api/text/format.ts'
 import { describeInstances } from '../../api/text/pair.ts'
 import { describePowerRequests } from '../../api/text/power.ts'
 import { formatDryRunNotice } from '../../api/text/status.ts'
-import { describeIgnoreRule } from '../../core/alerts/routing/ignoring.ts'
-import { isIgnoreRule } from '../../core/alerts/routing/muting.ts'
 import { countApplications } from '../../core/checks/guests/application-results.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
 import { isSingleNode } from '../../core/state/single-node.ts'
@@ -25,12 +23,12 @@ import { buildStatusView, STATUS_EVENT_COUNT } from '../views/status.ts'
 import { mapDefined, msUntilDue } from '../views/timestamps.ts'
 import { findApplicationRemedy, findRestartOffer } from './applications.ts'
 import { listDownAfterOffers } from './down-after.ts'
-import { describeMutedGuest } from './guest-muting.ts'
 import { buildHostRows } from './hosts.ts'
 import { buildPowerFailureSection, buildUpsSection } from './power-failure.ts'
 import { buildRiskRows, describeAutomaticRecovery } from './risks.ts'
 import { buildAlertRows, buildClusterRow, buildDeviceRows, fitToSingleNode, listDeliveryWarnings } from './rows.ts'
 import { describeWayToShell } from './shell-hint.ts'
+import { buildSilenceRows } from './silencing.ts'
 import { buildPatchingSection, buildPendingUpdates, buildUpdatesSection } from './updates.ts'
 
 /**
@@ -200,18 +198,7 @@ function buildAlertingSections(daemon: Daemon, now: Instant): AlertingSections {
       undelivered: listDeliveryWarnings(toAlertingSummary(status, now)),
       alerts: alerts.map((row) => fitToSingleNode(daemon.state(), row)),
       firing: alerts.length < MAX_PAGE_ALERTS ? alerts.length : Math.max(firingCount, alerts.length),
-      silences: alerting.silences().map((silence) => {
-        const { id, matchers, endsMs, by, comment } = silence
-        return {
-          id,
-          matchers,
-          ends: endsMs,
-          by,
-          comment,
-          guest: describeMutedGuest(daemon, matchers),
-          ignored: isIgnoreRule(silence) ? describeIgnoreRule(silence) : undefined,
-        }
-      }),
+      silences: buildSilenceRows(daemon, alerting.silences()),
       channels: configuredChannels(status).map(({ channel }) => channel),
     }
   } catch {

@@ -4,7 +4,7 @@ import {
   acknowledgeRequest,
   drillRequest,
   endSilenceRequest,
-  MAX_ALERTS,
+  problemSilenceRequest,
   silenceRequest,
   unacknowledgeRequest,
 } from '../../api/alerts.ts'
@@ -19,10 +19,6 @@ import { formatDisarmWarning, formatForcedShutdownWarning } from '../../api/text
 import { drainRequest, UPDATE_REQUEST_SCHEMAS } from '../../api/updates.ts'
 import { forcedShutdownRequest } from '../../api/ups.ts'
 import { singleLineString } from '../../api/values.ts'
-import { isAlert } from '../../core/alert-catalog/names.ts'
-import { buildIgnoreRule, describeIgnoreRule } from '../../core/alerts/routing/ignoring.ts'
-import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
-import { describeMatchingAlerts, isIgnoreRule } from '../../core/alerts/routing/muting.ts'
 import { formatDurationText, formatList, stripFinalPeriod } from '../../core/format.ts'
 import { formatNameList } from '../../core/problems/format.ts'
 import { isPlanObstacle } from '../../core/risk-catalog/outputs.ts'
@@ -36,10 +32,11 @@ import type { DisarmRequest, NodeSelector } from '../../ports/node-watchdog.ts'
 import { type InputValidationResult, validateInput } from '../responses.ts'
 import { previewAcknowledge, previewUnacknowledge } from './acknowledging.ts'
 import { previewApplicationChoice, previewRestart, previewRestartConsents } from './applications.ts'
-import { describeMutedGuest, previewMute } from './guest-muting.ts'
+import { previewMute } from './guest-muting.ts'
 import { findGuests, previewGuestAction, previewReset } from './guests.ts'
 import { type PreviewDetails, previewOrder, refusedPreview } from './preview-order.ts'
 import { previewPostponement } from './preview-postponement.ts'
+import { previewEndSilence, previewIgnore, previewProblemSilence, previewSilence } from './silencing.ts'
 import { previewUpdate } from './updates.ts'
 
 const rowIdSchema = z.int().min(1)
@@ -70,6 +67,7 @@ const actionSchema = z.discriminatedUnion('order', [
   z.strictObject({ order: z.literal('confirm-applications'), by: callerSchema }),
   restartConsentRequest.extend({ order: z.literal('allow-restarts') }),
   silenceRequest.extend({ order: z.literal('silence') }),
+  problemSilenceRequest.extend({ order: z.literal('silence-problem'), id: rowIdSchema }),
   silenceRequest.extend({ order: z.literal('mute-guest'), id: singleLineString(512), name: z.string().optional() }),
   acknowledgeRequest.extend({
     order: z.literal('ignore'),
@@ -111,6 +109,8 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
       return ['unacknowledge', previewUnacknowledge(daemon, action.id)]
     case 'silence':
       return ['silence', previewSilence(daemon, action.matchers, action.forMs)]
+    case 'silence-problem':
+      return ['silenceProblem', previewProblemSilence(daemon, action.id, action.forMs)]
     case 'mute-guest': {
       const [found] = findGuests(daemon, action.id)
       if (found === undefined) return ['silence', refusedPreview('not-found', `There is no guest ${action.id}.`)]
@@ -175,36 +175,6 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
   }
 }
 
-function previewSilence({ alerting }: Daemon, texts: readonly string[], forMs: number): PreviewDetails {
-  const invalidMatcher = texts.map(parseMatcher).find((result) => !result.ok)
-  if (invalidMatcher !== undefined) return refusedPreview('invalid-matcher', invalidMatcher.sentence)
-  const firing = alerting?.list({ status: 'firing', limit: MAX_ALERTS }) ?? []
-  const { ids, sentence } = describeMatchingAlerts(texts, firing, firing.length === MAX_ALERTS)
-  return {
-    will: [
-      `For ${formatDurationText(forMs)}, no notifications will be sent for alerts that match ${texts.join(' and ')}.`,
-      sentence,
-      'A silence does not prevent power cycles.',
-    ],
-    facts: ids,
-  }
-}
-
-function previewIgnore({ alerting }: Daemon, alertId: number): PreviewDetails {
-  const incident = alerting?.getIncident(alertId)?.incident
-  const built = buildIgnoreRule(incident, alerting?.silences() ?? [])
-  if (!built.ok) return refusedPreview(built.code, built.sentence)
-  return {
-    will: [
-      `${describeIgnoreRule(built.rule)} will be neither sent nor listed as a problem, until you undo this under Alerts.`,
-      'Safety checks and updates still take it into account, and the weekly report counts it.',
-    ],
-    against: isAlert(incident?.labels.alertname, 'PveApplicationRestart')
-      ? ['A guest is never restarted without this warning. Later failures of its applications will ring instead.']
-      : [],
-  }
-}
-
 function previewAcceptance(daemon: Daemon, riskId: string): PreviewDetails {
   const built = buildAcceptance(riskId, daemon.knownRisks?.() ?? [], daemon.alerting?.silences() ?? [])
   if (!built.ok) return refusedPreview(built.code, built.sentence)
@@ -216,18 +186,6 @@ function previewAcceptance(daemon: Daemon, riskId: string): PreviewDetails {
     ],
     facts: built.risk.subjects,
   }
-}
-
-function previewEndSilence(daemon: Daemon, silenceId: number): PreviewDetails {
-  const found = daemon.alerting?.silences().find((silence) => silence.id === silenceId)
-  if (found === undefined)
-    return refusedPreview('unknown-silence', `Silence ${silenceId} does not exist or has expired.`)
-  if (isIgnoreRule(found)) return { will: [`${describeIgnoreRule(found)} will be reported again.`] }
-  const guest = describeMutedGuest(daemon, found.matchers)
-  if (guest !== undefined)
-    return { will: [`Alerts about ${guest.name} will be sent again, including those that are still firing.`] }
-  const description = `The silence for ${found.matchers.join(' and ')} (created by ${found.by})`
-  return { will: [`${description} will end. You will be notified of matching alerts that are still firing.`] }
 }
 
 function previewDrill({ alerting }: Daemon, channelName: string | undefined): PreviewDetails {

@@ -172,6 +172,7 @@ export function buildAlertRows(
       host: incident.labels.host,
       acknowledgedBy: incident.acknowledged?.by,
       muted: incident.muted?.ignored ? 'ignore' : incident.muted?.by,
+      silenceId: incident.muted?.by === 'silence' && !incident.muted.ignored ? incident.muted.id : undefined,
       ...findRemedies(incident),
       ignorable: findIgnorableSubject(incident),
       matchers: buildSilenceMatchers(incident.labels),

@@ -7,6 +7,7 @@ import {
   deliveriesQuery,
   drillRequest,
   endSilenceRequest,
+  problemSilenceRequest,
   replayRequest,
   silenceRequest,
   unacknowledgeRequest,
@@ -113,6 +114,12 @@ export function addAlertWriteRoutes(app: Hono, daemon: Daemon): void {
   post(ROUTES.silence.path, silenceRequest, (alerting, request, context) =>
     alertMutationResponse(context, alerting.createSilence(request)),
   )
+  post(ROUTES.silenceProblem.path, problemSilenceRequest, (alerting, request, context) => {
+    const id = parseRowId(context.req.param('id'))
+    return id === undefined
+      ? alertNotFoundResponse(context)
+      : alertMutationResponse(context, alerting.silenceProblem(id, request))
+  })
   post(ROUTES.endSilence.path, endSilenceRequest, (alerting, { by }, context) => {
     const id = parseRowId(context.req.param('id'))
     if (id !== undefined) return alertMutationResponse(context, alerting.endSilence(id, by))

@@ -80,7 +80,9 @@ export function toSilenceResponse({ id, matchers, startsMs, endsMs, by, comment 
 
 /** Ignore rules are listed separately, so that a script that ends all silences leaves them alone. */
 export function toSilenceList(all: readonly Silence[], now: Instant) {
-  const silences = all.filter((silence) => !isIgnoreRule(silence)).map((silence) => toSilenceResponse(silence, now))
+  const silences = all
+    .filter((silence) => !isIgnoreRule(silence))
+    .map((silence) => ({ ...toSilenceResponse(silence, now), problem: silence.problem?.title }))
   const ignored = all.filter(isIgnoreRule).map((rule): IgnoreRule => {
     const { id, startsMs, by, comment } = rule
     const risk = rule.risk?.id

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { healthySiteState } from '../../../test/faces/situation.ts'
+import type { AlertRow } from '../../api/page.ts'
 import type { Status } from '../../api/status.ts'
 import { buildProblemRows } from './problem-rows.ts'
 
@@ -21,4 +22,17 @@ test.for([
   const status = { hosts: [], requests: [], problems: [{ ...INTENDED_STOP, alerts }] } as unknown as Status
   const now = { wallMs: Date.parse(INTENDED_STOP.since.at), bootId: 'boot', monoMs: 0 }
   expect(buildProblemRows(status, [], [], healthySiteState(), now)).toMatchObject([{ tone }])
+})
+
+test('"Ignore" and the runbook of a failing disk are about the disk, although its pool is more urgent', () => {
+  const problem = { ...INTENDED_STOP, kind: 'alert', alerts: [2, 1], runbook: 'pvezfspooldegraded' }
+  const status = { hosts: [], requests: [], problems: [problem] } as unknown as Status
+  const alerts = [
+    { id: 1, name: 'PveDiskFailing', ignorable: 'disk' },
+    { id: 2, name: 'PveZfsPoolDegraded', ignorable: 'pool' },
+  ] as unknown as AlertRow[]
+  const now = { wallMs: Date.parse(INTENDED_STOP.since.at), bootId: 'boot', monoMs: 0 }
+  expect(buildProblemRows(status, [], alerts, healthySiteState(), now)).toMatchObject([
+    { runbook: 'pvediskfailing', subjectAlert: { id: 1, ignorable: 'disk' } },
+  ])
 })

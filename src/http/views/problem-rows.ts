@@ -31,10 +31,14 @@ export function buildProblemRows(
   // That its node is offline would only repeat the title of a failed host.
   const offlineAlerts = new Set<unknown>(alerts.flatMap(({ id, name }) => (isAlert(name, 'PveNodeOffline') ? id : [])))
   return status.problems.map((problem) => {
-    const { id, kind, planned, title, doing, due, acknowledgedBy, silenced, runbook } = problem
+    const { id, kind, planned, title, doing, due, acknowledgedBy, silenced } = problem
     const alert = alerts.find((row) => row.id === problem.alerts[0])
+    const members = alerts.filter((row) => problem.alerts.includes(row.id))
+    // A failing disk is the subject, even if the alert about its pool is the more urgent one.
+    const subject = members.find(({ ignorable }) => ignorable === 'disk') ?? alert
+    const runbook = subject === alert ? problem.runbook : subject?.name.toLowerCase()
     // Ignoring applies to one subject. If several have this alert, each is ignored on the problem's own screen.
-    const isShared = alerts.some((row) => row !== alert && row.name === alert?.name && problem.alerts.includes(row.id))
+    const isShared = members.some((row) => row !== subject && row.name === subject?.name)
     const withoutTitle = (text: string | undefined) => text && stripTitlePrefix(text, stripFinalPeriod(title))
     const { order } = problem.advice ?? {}
     const { detail = problem.detail, action = problem.action } = problem.onPage ?? {}
@@ -53,7 +57,8 @@ export function buildProblemRows(
       link: buildProblemLink(problem),
       alerts: problem.alerts,
       name: runbook ?? alert?.name,
-      alert: alert && { id: alert.id, matchers: alert.matchers, ignorable: isShared ? undefined : alert.ignorable },
+      alert: alert && { id: alert.id, silenceId: alert.silenceId },
+      subjectAlert: subject && !isShared ? { id: subject.id, ignorable: subject.ignorable } : undefined,
       remedy: order === undefined ? findRemedy(problem, status, models, state) : toAction(order),
       guestActions: listGuestActions(problem, models, state),
       ...collectApplicationActions(problem, alerts),

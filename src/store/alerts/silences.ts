@@ -1,12 +1,12 @@
 import type { SQLInputValue } from 'node:sqlite'
 import type { Silence } from '../../core/alert-catalog/types.ts'
-import { isAcceptedRisk } from '../../core/alerts/routing/muting.ts'
+import { isAcceptedRisk, isSilencedProblem } from '../../core/alerts/routing/muting.ts'
 import { parseJsonObject } from '../../core/json.ts'
 import type { AlertRows, WithoutId } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
 import { type DecodeFailure, insertStatement, parseJsonColumn, type Row, toSqlBoolean, updateStatement } from './sql.ts'
 
-const COLUMNS = ['matchers', 'starts_ms', 'ends_ms', 'made_by', 'comment', 'is_ignore_rule', 'risk']
+const COLUMNS = ['matchers', 'starts_ms', 'ends_ms', 'made_by', 'comment', 'is_ignore_rule', 'risk', 'problem']
 const INSERT = insertStatement('silence', COLUMNS)
 const UPDATE = updateStatement('silence', COLUMNS)
 
@@ -25,9 +25,9 @@ export function createSilenceAccessors(sql: AlertSql): Pick<AlertRows, 'silences
 }
 
 function toColumnValues(silence: WithoutId<Silence>): SQLInputValue[] {
-  const { matchers, startsMs, endsMs, by, comment, isIgnoreRule = false, risk } = silence
-  const riskJson = risk === undefined ? null : JSON.stringify(risk)
-  return [JSON.stringify(matchers), startsMs, endsMs, by, comment, toSqlBoolean(isIgnoreRule), riskJson]
+  const { matchers, startsMs, endsMs, by, comment, isIgnoreRule = false, risk, problem } = silence
+  const details = [risk, problem].map((value) => (value === undefined ? null : JSON.stringify(value)))
+  return [JSON.stringify(matchers), startsMs, endsMs, by, comment, toSqlBoolean(isIgnoreRule), ...details]
 }
 
 function decodeSilence(row: Row): Silence | DecodeFailure {
@@ -36,6 +36,8 @@ function decodeSilence(row: Row): Silence | DecodeFailure {
   if (!isStringArray(matchers.value)) return { unreadable: 'matchers' }
   const risk = row.risk === null ? undefined : parseJsonObject(String(row.risk))
   if (row.risk !== null && !isAcceptedRisk(risk)) return { unreadable: 'risk' }
+  const problem = row.problem === null ? undefined : parseJsonObject(String(row.problem))
+  if (row.problem !== null && !isSilencedProblem(problem)) return { unreadable: 'problem' }
   return {
     id: row.id as number,
     matchers: matchers.value,
@@ -45,6 +47,7 @@ function decodeSilence(row: Row): Silence | DecodeFailure {
     comment: row.comment as string,
     ...(row.is_ignore_rule === 1 && { isIgnoreRule: true }),
     ...(isAcceptedRisk(risk) && { risk }),
+    ...(isSilencedProblem(problem) && { problem }),
   }
 }
 

@@ -65,7 +65,9 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
     case 'unacknowledge':
       return ['Undo acknowledgement', 'Undo the acknowledgement']
     case 'silence':
-      return ['Silence', 'Silence matching alerts']
+      return ['Silence', 'Silence this alert']
+    case 'silence-problem':
+      return ['Silence', 'Silence this problem']
     case 'ignore':
       if (action.name === undefined) return ['Accept risk', 'Accept this risk']
       return [`Ignore for this ${action.name}`, `Ignore this alert for this ${action.name}`]
@@ -147,6 +149,7 @@ export const NOTE_FIELD_BY_ACTION: Partial<Record<Action['order'], 'reason' | 'c
   disarm: 'reason',
   acknowledge: 'comment',
   silence: 'comment',
+  'silence-problem': 'comment',
   'mute-guest': 'comment',
   ignore: 'comment',
 }

@@ -104,6 +104,7 @@ export function ActionOptions({ action, onChange, refusalCode }: Props) {
       )
     case 'maintenance':
     case 'silence':
+    case 'silence-problem':
     case 'mute-guest':
       return (
         <SelectField

@@ -218,14 +218,16 @@ function ProblemActions(problem: ProblemRow & { isOpened?: boolean }) {
   )
 }
 
-function listMutingActions({ alert, alertRemedies, planned, acknowledgedBy, silenced }: ProblemRow): Action[] {
+function listMutingActions(problem: ProblemRow): Action[] {
+  const { alert, subjectAlert, alertRemedies, planned, acknowledgedBy, silenced } = problem
   if (alert === undefined || planned) return []
-  const { id, matchers, ignorable } = alert
+  const { id, silenceId } = alert
   const cancelsRestart = alertRemedies?.some((action) => action.order === 'cancel-restart' && action.id === id)
   const actions: Action[] = []
   if (!silenced && acknowledgedBy === undefined && !cancelsRestart) actions.push({ order: 'acknowledge', id })
   if (acknowledgedBy !== undefined) actions.push({ order: 'unacknowledge', id })
-  if (!silenced) actions.push({ order: 'silence', matchers, forMs: DEFAULT_DURATION_MS })
-  if (ignorable) actions.push({ order: 'ignore', id, name: ignorable })
+  if (!silenced) actions.push({ order: 'silence-problem', id, forMs: DEFAULT_DURATION_MS })
+  else if (silenceId !== undefined) actions.push({ order: 'end-silence', id: silenceId })
+  if (subjectAlert?.ignorable) actions.push({ order: 'ignore', id: subjectAlert.id, name: subjectAlert.ignorable })
   return actions
 }

@@ -11,7 +11,7 @@ export function toEndAction({ id, ignored, guest }: SilenceRow): Action {
 }
 
 /** Lists silences, mutes and ignored alerts, each with the button that ends it. */
-export function SilencesCard({ title, silences, alerts }: { title: string } & Pick<Overview, 'silences' | 'alerts'>) {
+export function SilencesCard({ title, silences }: { title: string } & Pick<Overview, 'silences'>) {
   if (silences.length === 0) return null
   return (
     <Card title={title}>
@@ -19,7 +19,7 @@ export function SilencesCard({ title, silences, alerts }: { title: string } & Pi
         {silences.map((silence) => (
           <li key={silence.id} class="with-buttons">
             <div>
-              <Subject silence={silence} alerts={alerts} />
+              <Subject {...silence} />
               <p class="dim">
                 {joinWithDots(
                   silence.ignored ? 'ignored' : `ends ${formatTimeUntil(Math.max(0, silence.ends - serverNow()))}`,
@@ -36,17 +36,11 @@ export function SilencesCard({ title, silences, alerts }: { title: string } & Pi
   )
 }
 
-function Subject({
-  silence: { guest, ignored, matchers },
-  alerts,
-}: { silence: SilenceRow } & Pick<Overview, 'alerts'>) {
-  if (guest)
-    return (
-      <>
-        No alert about <a href={linkTo('guest', guest.id)}>{guest.name}</a> is sent.
-      </>
-    )
-  // The button "Silence" copies all matchers of its alert.
-  const alert = alerts.find((row) => row.matchers.join() === matchers.join())
-  return <>{ignored ?? alert?.summary ?? <code>{matchers.join(', ')}</code>}</>
+function Subject({ guest, name }: SilenceRow) {
+  if (guest === undefined) return <>{name}</>
+  return (
+    <>
+      No alert about <a href={linkTo('guest', guest.id)}>{guest.name}</a> is sent.
+    </>
+  )
 }

@@ -12,5 +12,5 @@ export function MuteButton({ guest: { id, name, vmid, muting } }: { guest: Guest
 
 export function GuestSilences({ guest, overview }: { guest: GuestDetails; overview: Overview }) {
   const silences = overview.silences.filter(({ id }) => guest.muting.silenceIds.includes(id))
-  return <SilencesCard title="Muted" silences={silences} alerts={overview.alerts} />
+  return <SilencesCard title="Muted" silences={silences} />
 }

@@ -5,7 +5,8 @@ import type { SubjectChange } from '../../cluster/identities.ts'
 import { formatShortList } from '../../format.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'
 import { matchesAll, parseMatcher } from './matchers.ts'
-import { isIgnoreRule, parseSilence, parseSilences } from './muting.ts'
+import { isIgnoreRule, parseSilences } from './muting.ts'
+import { parseMatcherList } from './routing.ts'
 
 /** These alerts mean that guests are stopping or that the watchdog is blind, which is never a matter of taste. */
 const NEVER_IGNORED: AlertNames = [
@@ -77,8 +78,8 @@ function toRuleMatchers(labels: Labels): readonly string[] {
 }
 
 /** Returns the labels that an ignore rule matches. */
-export function getRuleLabels(rule: Silence): Labels {
-  return Object.fromEntries(parseSilence(rule)?.matchers.map(({ label, value }) => [label, value]) ?? [])
+export function getRuleLabels({ matchers }: Pick<Silence, 'matchers'>): Labels {
+  return Object.fromEntries(parseMatcherList(matchers)?.map(({ label, value }) => [label, value]) ?? [])
 }
 
 /** Lists the ignore rules that `changes` end. `matchers` is set if a rule continues under its subject's new labels. */

@@ -6,6 +6,7 @@ import type {
   Incident,
   Labels,
   Silence,
+  SilencedProblem,
 } from '../../alert-catalog/types.ts'
 import { formatCount, formatShortList, stripFinalPeriod } from '../../format.ts'
 import { isRecord } from '../../json.ts'
@@ -39,6 +40,12 @@ export const isIgnoreRule = (silence: Silence) => silence.isIgnoreRule === true
 /** Checks a stored risk for the lists that its readers walk. */
 export function isAcceptedRisk(value: unknown): value is AcceptedRisk {
   return isRecord(value) && Array.isArray(value.subjects) && Array.isArray(value.alerts)
+}
+
+/** Checks a stored problem for the fields that its readers use. */
+export function isSilencedProblem(value: unknown): value is SilencedProblem {
+  if (!isRecord(value) || typeof value.title !== 'string') return false
+  return [value.subjects, value.consequences, value.announcedGuests].every(Array.isArray)
 }
 
 /** The reason why notifications for an incident are suppressed. */

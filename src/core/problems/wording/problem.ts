@@ -93,9 +93,15 @@ export function toProblem(situation: Situation): Problem {
     downGuests: cause.hasEnded ? undefined : listDownGuests(cause, firing),
     alerts: [...orderedAlerts].flatMap(({ id }) => id ?? []),
     acknowledgedBy: leadAlert?.acknowledgedBy,
-    silenced: members.length > 0 && members.every(({ alert }) => alert.muted?.by === 'silence'),
+    silenced: isSilenced(members),
     runbook: [...orderedAlerts][0]?.name?.toLowerCase(),
   }
+}
+
+/** An alert that has not fired yet, or that a silenced one inhibits, sends nothing either. */
+function isSilenced(members: readonly ProblemMember[]): boolean {
+  const alerts = members.map(({ alert }) => alert).filter(({ isPending }) => !isPending)
+  return alerts.some(({ muted }) => muted?.by === 'silence') && alerts.every(({ muted }) => muted !== undefined)
 }
 
 function listDownGuests({ cluster, effects = [] }: Cause, members: readonly ProblemMember[]): string[] | undefined {

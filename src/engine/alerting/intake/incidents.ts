@@ -22,6 +22,7 @@ import { queueEventForReceivers, quietHoursEndMs } from '../grouping/groups.ts'
 import { reviewIncidentNotifications } from '../grouping/notifications.ts'
 import { adoptNameServerAlert, assignIncidentToProblem } from '../problems/records.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
+import { findMuteCause, followSilencedCauses } from './problem-silences.ts'
 
 // This file writes incidents, and re-evaluates them when a reminder is due or their muting has changed.
 
@@ -33,7 +34,7 @@ const ALERT_DISABLED_TIMELINE_ENTRY: TimelineLine = {
 /** Stores one change to an incident and queues the resulting notifications. */
 export function writeIncidentChange(tx: AlertTransaction, change: IncidentChange, atMs = tx.nowMs): Incident {
   const isNew = !isStoredIncident(change.incident)
-  const cause = isNew ? tx.muting.findMuteCause(tx.rows, change.incident, tx.nowMs) : undefined
+  const cause = isNew ? findMuteCause(tx, change.incident) : undefined
   const row = isNew ? applyMuteCause(change.incident, cause, tx.nowMs) : change.incident
   const incident = isStoredIncident(row) ? row : tx.rows.insertIncident(row)
   if (!isNew) tx.rows.updateIncident(incident)
@@ -76,7 +77,7 @@ function scheduleMutingSweep(tx: AlertTransaction, incident: Incident, wasInhibi
 }
 
 function findMutingChange(tx: AlertTransaction, incident: Incident): IncidentChange | undefined {
-  const cause = tx.muting.findMuteCause(tx.rows, incident, tx.nowMs)
+  const cause = findMuteCause(tx, incident)
   return reevaluateMuting(incident, cause, tx.nowMs, () => hasMissedNews(tx, incident))
 }
 
@@ -155,6 +156,7 @@ function isStillUndelivered({ rows }: AlertTransaction, { id }: Incident): boole
 }
 
 const SWEEP_PAGE_SIZE = 100
+const CAUSE_POLL_MS = 5_000
 
 /**
  * Re-evaluates which incidents are muted, one page at a time. It scans the muted incidents when a silence ends or an
@@ -164,6 +166,12 @@ const SWEEP_PAGE_SIZE = 100
 export class MutingSweep {
   readonly #cursors: { muted: number | undefined; firing: number | undefined } = { muted: 0, firing: 0 }
   readonly #rerunRequested = { muted: false, firing: false }
+  #maxSleepMs = Number.POSITIVE_INFINITY
+
+  /** The maximum time that the dispatcher may sleep before it calls `readSilences` again. */
+  get maxSleepMs(): number {
+    return this.#maxSleepMs
+  }
 
   /**
    * Requests a re-evaluation of which alerts are muted. If a scan of the same scope is already running, another scan
@@ -175,8 +183,10 @@ export class MutingSweep {
   }
 
   /** Reloads the silences. The dispatcher runs this step first, so that all later steps use the current silences. */
-  readSilences({ muting, rows, nowMs }: AlertTransaction): false {
-    if (muting.readSilences(rows, nowMs)) this.schedule('muted')
+  readSilences(tx: AlertTransaction): false {
+    if (tx.muting.readSilences(tx.rows, tx.nowMs)) this.schedule('muted')
+    if (followSilencedCauses(tx)) this.schedule('firing')
+    this.#maxSleepMs = tx.muting.causePhases.isPending ? CAUSE_POLL_MS : Number.POSITIVE_INFINITY
     return false
   }
 

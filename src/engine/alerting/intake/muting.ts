@@ -1,15 +1,17 @@
-import type { AlertSeverity, Incident } from '../../../core/alert-catalog/types.ts'
+import type { AlertSeverity, Incident, Silence, SilencedProblem } from '../../../core/alert-catalog/types.ts'
 import type { NewIncident } from '../../../core/alerts/incidents/incident.ts'
 import type { MuteCause } from '../../../core/alerts/routing/muting.ts'
 import {
   findMatchingSilence,
   inhibitionSourceKeys,
   inhibitionTargetKeys,
+  isSilenceActive,
   type ParsedSilence,
   parseSilences,
 } from '../../../core/alerts/routing/muting.ts'
 import type { Routing } from '../../../core/alerts/routing/routing.ts'
 import type { AlertRows } from '../../../ports/alert-store.ts'
+import { CausePhases } from './cause-phases.ts'
 
 const PAGE_SIZE = 500
 /** The longest chain of inhibitions to follow. A longer chain is assumed to be a cycle. */
@@ -19,6 +21,8 @@ const MAX_INHIBITION_DEPTH = 8
  * because one match is enough to mute an alert.
  */
 const MAX_SOURCES_EXAMINED = 64
+
+type ProblemSilence = Silence & { readonly problem: SilencedProblem }
 
 type CachedFiringIncident = {
   readonly severity: AlertSeverity
@@ -32,7 +36,9 @@ type CachedFiringIncident = {
  * disk after a failed transaction or a configuration change.
  */
 export class MuteTracker {
+  readonly causePhases = new CausePhases()
   #routing: Routing | undefined
+  #problemSilences: readonly ProblemSilence[] = []
   #silences: readonly ParsedSilence[] = []
   #silenceIds: ReadonlySet<number> = new Set()
   #changedInTransaction = false
@@ -77,11 +83,15 @@ export class MuteTracker {
   /** Reloads the silences, and returns true if a previously active silence has ended. */
   readSilences(rows: AlertRows, nowMs: number): boolean {
     const previousIds = this.#silenceIds
-    this.#silences = parseSilences(rows.silences(nowMs))
-    this.#silenceIds = new Set(
-      this.#silences.filter(({ silence }) => silence.endsMs > nowMs).map(({ silence }) => silence.id),
-    )
+    const silences = rows.silences(nowMs)
+    this.#silences = parseSilences(silences)
+    this.#problemSilences = silences.filter((silence): silence is ProblemSilence => silence.problem !== undefined)
+    this.#silenceIds = new Set(silences.filter(({ endsMs }) => endsMs > nowMs).map(({ id }) => id))
     return [...previousIds].some((id) => !this.#silenceIds.has(id))
+  }
+
+  listProblemSilences(nowMs: number): readonly ProblemSilence[] {
+    return this.#problemSilences.filter((silence) => isSilenceActive(silence, nowMs))
   }
 
   /** Updates the cached state of an incident. This must be called whenever an incident is written. */
@@ -115,6 +125,7 @@ export class MuteTracker {
     return (this.#firing.get(incident.id)?.inhibitionKeys.length ?? 0) > 0
   }
 
+  /** Leaves out the silences on problems, which `problem-silences.ts` adds. */
   findMuteCause(rows: AlertRows, incident: Incident | NewIncident, nowMs: number): MuteCause | undefined {
     const silence = findMatchingSilence(this.#silences, incident, nowMs)
     if (silence !== undefined) return { kind: 'silence', silence }

@@ -28,6 +28,7 @@ import { withoutRelapses } from '../../../core/problems/wording/relapses.ts'
 import { withoutReturnedGuests } from '../../../core/problems/wording/resolution.ts'
 import { findClockStep } from '../../../core/queries/clock-step.ts'
 import type { AlertingSetup } from '../deps.ts'
+import { findMuteCause } from '../intake/problem-silences.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
 import { listDown, markWoken } from './down-list.ts'
 import { getProblemRecord, listProblemRecords, saveChannelRecord } from './records.ts'
@@ -87,10 +88,10 @@ export function loadSituation(
 }
 
 /** The mark of an incident that has ended is not kept up to date, although a mute may have begun or ended since. */
-export function isMuted({ muting, rows, nowMs }: AlertTransaction, incident: Incident): boolean {
+export function isMuted(tx: AlertTransaction, incident: Incident): boolean {
   const isMarked = incident.muted?.by === 'silence'
   if (incident.status === 'firing' || !incident.told) return isMarked
-  const cause = muting.findMuteCause(rows, incident, nowMs)
+  const cause = findMuteCause(tx, incident)
   return cause?.kind === 'silence' && (isMarked || !isIgnoreRule(cause.silence))
 }
 

@@ -381,6 +381,37 @@ test('a consequence that was acknowledged with its cause gets a reminder if it o
   expect(posts(bench, 'mail')).toContain('Guests did not start')
 })
 
+const silence = ({ path }: AlertHarness, id: number) =>
+  path.silenceProblem(id, { forMs: HOUR, by: 'anna', comment: '' })
+
+test('a silence on a problem covers its later consequences and a relapse, but not a turn for the worse', async () => {
+  const bench = await withFailedHost()
+  expect(silence(bench, bench.incident('ProxmoxHostDown').id).sentence).toBe(
+    'Silenced the problem “pve2 is down” for 1 h.',
+  )
+  await bench.submitAlerts(MARGIN, NOT_STARTED)
+  await recover(bench, MARGIN, NOT_STARTED)
+  await bench.advance(3 * MINUTE)
+  setVerdict('pve2', 'down')
+  await bench.submitAlerts(DOWN, MARGIN)
+  await bench.advance(MINUTE)
+  expect(posts(bench, 'mail')).toEqual(['pve2 is down'])
+  await bench.submitAlerts(QUORUM)
+  await bench.advance(MINUTE)
+  expect(posts(bench, 'mail')).toEqual(['pve2 is down', 'Quorum is lost'])
+})
+
+test('a consequence that outlasts its silenced cause is sent', async () => {
+  const bench = await withFailedHost()
+  silence(bench, bench.incident('ProxmoxHostDown').id)
+  await bench.submitAlerts(NOT_STARTED)
+  await recover(bench)
+  await bench.advance(MINUTE)
+  expect(posts(bench, 'mail')).toEqual(['pve2 is down'])
+  await bench.advance(2 * MINUTE)
+  expect(posts(bench, 'mail')).toContain('Guests did not start')
+})
+
 test('a channel that can only withdraw does so when the problem is acknowledged', async () => {
   const bench = await withFailedHost({}, (each) => Object.assign(each.channel('mail'), { edits: 'end' }))
   await bench.submitAlerts(MARGIN)

@@ -1,0 +1,68 @@
+import { expect, test } from 'vitest'
+import { buildPreview } from '../../../../src/http/page/preview.ts'
+import { listProblemViews } from '../../../../src/http/views/problems.ts'
+import { MINUTE } from '../../setup.ts'
+import { open as openNight } from '../guest-night.ts'
+
+async function open(spec) {
+  const night = await openNight(spec)
+  const findProblem = (kind) => listProblemViews(night.site.watchdog.daemon).find((problem) => problem.kind === kind)
+  async function silence(kind) {
+    const { daemon } = night.site.watchdog
+    const [id] = findProblem(kind).alerts
+    const preview = await buildPreview(daemon, { order: 'silence-problem', id, forMs: 720 * MINUTE })
+    expect(daemon.alerting.silenceProblem(id, { forMs: 720 * MINUTE, by: 'anna', comment: '' }).ok).toBe(true)
+    await night.wait(0.2)
+    return preview.value.will.join(' ')
+  }
+  return { ...night, findProblem, silence }
+}
+
+test('a silenced host and its guests stay quiet across a restart, and a guest that stays down afterwards is posted', async () => {
+  const night = await open({ nodes: '3', outlets: 'none' })
+  const { act, wait, countRings, findProblem, site } = night
+  const guest = site.cluster.guests.find(({ node, onboot, running }) => node === 'pve3' && onboot && running)
+  act('hang', { host: 'pve3' })
+  expect(await wait(20, () => countRings() > 0)).toBe(true)
+  expect(await night.silence('host')).toContain('pve3 is down')
+  const messages = night.messages()
+  await wait(5)
+  site.kill(10_000)
+  await wait(5)
+  expect(findProblem('host').silenced).toBe(true)
+  expect(countRings()).toBe(1)
+  expect(night.messages().slice(messages.length)).not.toContain(guest.name)
+
+  guest.lock = 'migrate'
+  act('hold-power-button', { host: 'pve3' })
+  await wait(0.5)
+  act('press-power-button', { host: 'pve3' })
+  await wait(25, () => countRings() > 1)
+  expect(night.messages().slice(messages.length)).toContain(guest.name)
+  expect(countRings()).toBe(2)
+})
+
+test('a guest that stays down rings, if its host was silenced before any ring and has been repaired', async () => {
+  const night = await open({ nodes: '3', outlets: 'metered' })
+  const { act, wait, findProblem } = night
+  act('hang', { host: 'pve3' })
+  expect(await wait(5, () => findProblem('host')?.alerts.length > 0)).toBe(true)
+  await night.silence('host')
+  night.guest('postgres').lock = 'migrate'
+  expect(night.messages()).not.toContain('CRITICAL')
+  await wait(20, () => night.messages().includes('CRITICAL'))
+  expect(night.messages()).toMatch(/CRITICAL.*postgres/s)
+})
+
+test('a shutdown on battery that fails rings, although the power failure is silenced', async () => {
+  const night = await open({ nodes: '3', upses: 'one', battery: 'small' })
+  const { act, wait, countRings, findProblem } = night
+  act('mains-off')
+  expect(await wait(3, () => findProblem('power')?.alerts.length > 0)).toBe(true)
+  await night.silence('power')
+  const [rings, messages] = [countRings(), night.messages()]
+  act('hang', { host: 'pve3' })
+  await wait(40, () => countRings() > rings)
+  expect(night.messages().slice(messages.length)).toContain('CRITICAL pve3 did not shut down in time')
+  expect(countRings()).toBeGreaterThan(rings)
+})
