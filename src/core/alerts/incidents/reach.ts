@@ -36,10 +36,11 @@ export function selectReach(state: State | undefined, named: Incident, members: 
   return [named, ...others.filter(isReached)]
 }
 
-const MAX_QUOTED_ALERTS = 3
+/** A reply has to fit a toast on a phone. */
+const MAX_QUOTED_ALERTS = 2
 
 /** Names alerts by their summaries, such as `2 alerts: “pve3 is down” and “Node pve3 is offline”`. */
 export function quoteAlerts(alerts: readonly Incident[], max = MAX_QUOTED_ALERTS): string {
   const quotes = alerts.map((alert) => `“${stripFinalPeriod(getAlertSummary(alert))}”`)
-  return `${alerts.length > 1 ? `${formatCount(alerts.length, 'alert')}: ` : ''}${formatShortList(quotes, max)}`
+  return `${alerts.length > 1 ? `${formatCount(alerts.length, 'alert')}: ` : ''}${formatShortList(quotes, max, max - 1)}`
 }
