@@ -168,10 +168,14 @@ function listChanges({ site, causes, incidents }: History, all: readonly StoredE
     const isShown = events.length > 0 && rule !== undefined && (rule.role === 'step' || hosts.has(labels.host ?? ''))
     const rows = [
       [isShown ? undefined : startsMs, SEVERITY_TONE[severity], summary],
-      [incident.acknowledged?.atMs, 'info', `Acknowledged by ${incident.acknowledged?.by}`],
       [isShown || status !== 'resolved' ? undefined : endsMs, 'ok', `Resolved: ${summary}`],
     ] as const
     return rows.flatMap(([ms, tone, sentence]) => (ms === undefined ? [] : { at: toIsoTimestamp(ms), tone, sentence }))
   })
-  return [...foldRefusals(events), ...changes]
+  // One acknowledgement reaches many alerts, and is listed once.
+  const acknowledgers = new Map(incidents.flatMap(({ acknowledged: each }) => (each ? [[each.atMs, each.by]] : [])))
+  const acknowledgements = [...acknowledgers].map(
+    ([atMs, by]) => ({ at: toIsoTimestamp(atMs), tone: 'info', sentence: `Acknowledged by ${by}` }) as const,
+  )
+  return [...foldRefusals(events), ...changes, ...acknowledgements]
 }
