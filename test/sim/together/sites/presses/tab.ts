@@ -128,7 +128,10 @@ export class Tab implements Disposable {
       // This preview may forecast the power failure, which takes many turns but no virtual time.
       if (`${request.body}`.includes('"postpone"') && url.endsWith('/preview'))
         this.#site.standStill(async () => void (await response))
-      return await response
+      const answer = await response
+      // A screen that has not loaded would break no rule.
+      if (answer.status === 500) this.#site.fault(`${url} has failed with an internal error`)
+      return answer
     } finally {
       this.#pendingCount -= 1
     }
