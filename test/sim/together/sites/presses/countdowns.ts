@@ -49,7 +49,9 @@ export class Countdowns {
     for (const [index, { atMs, countdowns }] of this.#readings.entries()) {
       for (const { about, shown, leftMs, toleranceMs, action } of countdowns) {
         const isShown = (reading: Reading) => reading.countdowns.some((each) => each.action.source === action.source)
-        const withdrawnAtMs = this.#readings.slice(index).find((reading) => !isShown(reading))?.atMs ?? lastReadAtMs
+        const goneAtMs = this.#readings.slice(index).find((reading) => !isShown(reading))?.atMs ?? lastReadAtMs
+        // A countdown that disappears only when it has run out has not been withdrawn.
+        const withdrawnAtMs = goneAtMs < atMs + leftMs ? goneAtMs : lastReadAtMs
         const boundUntilMs = Math.min(withdrawnAtMs, ...changedAtMs.filter((ms) => ms > atMs))
         const actedAtMs = requests.find((each) => each.atMs > atMs && action.test(each.request))?.atMs ?? Infinity
         const waitedMs = Math.min(actedAtMs, boundUntilMs) - atMs
