@@ -25,27 +25,10 @@ export const KNOWN_PRESS_FAILURES: readonly KnownPressFailure[] = [
     about: ['Pause', 'Resume'],
   },
   {
-    title: 'the dialogs of silencing and ignoring show matchers instead of their alerts',
-    kind: 'alert not named',
-    about: ['Silence', 'End silence', 'Ignore', 'Stop ignoring'],
-  },
-  {
-    title: 'the dialogs of silencing and ignoring show matchers instead of their applications',
-    kind: 'outlook not named',
-    about: ['Silence', 'End silence', 'Ignore', 'Stop ignoring'],
-  },
-  { title: 'a silence covers only the first alert of a problem', kind: 'no effect shown', about: ['Silence'] },
-  {
-    title: 'the countdown is too long while the UPS is silent',
-    kind: 'acted before its time',
-    about: ['stage with a silent UPS'],
-  },
-  {
     title: 'the countdown to the last stage is too short while the stage before it still draws power',
     kind: 'time passed without action',
     about: ['stage during a shutdown'],
   },
-  { title: 'an announced restart is always five minutes away', kind: 'acted before its time', about: ['restart'] },
   {
     title: 'an application that only warned rings after "Watch again" or "Mark as not essential"',
     kind: 'not restored by its undo',
