@@ -2261,7 +2261,12 @@ paths:
                                 enum: [ http, https, tcp, dns ]
                               origin:
                                 type: string
-                                enum: [ found, confirmed, added, configured ]
+                                enum: [ found, added, configured, confirmed ]
+                                description: "`confirmed` stands for an application that was found, and whose `choice` is `ring`"
+                              choice:
+                                type: string
+                                enum: [ undecided, ring, warn ]
+                                description: what its owner wants of a failure; it is kept while the application is not watched
                               state:
                                 type: string
                                 enum: [ up, failing, down, unknown, learning, ignored ]
@@ -2284,7 +2289,7 @@ paths:
                                 required: [ downMs, days ]
                               downAfterMs: { description: "how long it may be off, if that is more than the usual six minutes", type: number }
                               isDownAfterConfigured: { description: whether only the configuration can change `downAfterMs`, type: boolean }
-                            required: [ id, title, protocol, origin, state, isEssential ]
+                            required: [ id, title, protocol, origin, choice, state, isEssential ]
                         downAfterMs: { description: the guest’s `downAfter` in the configuration, type: number }
                         restart:
                           type: object
@@ -2322,7 +2327,7 @@ paths:
       tags: [ applications ]
       operationId: chooseApplication
       description: |-
-        Adds, confirms, renames, marks, deletes or stops watching an application of a guest, or allows restarts of the guest. `confirm` also undoes `stop-watching`.
+        Adds, confirms, renames, marks, deletes or stops watching an application of a guest, or allows restarts of the guest. `watch` undoes `stop-watching`, and restores the earlier choice. `confirm` undoes it too, and lets the application ring.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -2355,7 +2360,7 @@ paths:
                       properties:
                         do:
                           type: string
-                          enum: [ confirm, unconfirm, stop-watching, delete ]
+                          enum: [ confirm, unconfirm, stop-watching, watch, delete ]
                         id: { type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$", description: the ID of one of the guest’s applications }
                       required: [ do, id ]
                       additionalProperties: false

@@ -15,7 +15,7 @@ const others = sources.filter((path) => !isMigration(path))
 const OLD_WORDS = [
   ...["'claims'", "'intents'", 'hostsNow', 'devicesNow', 'roundNow', 'upsNow', "'rows/'", "'errand'"],
   ...['limitTold', 'sawSilence', 'personOffSince', 'toldLate', 'notesProofs', 'inheritedDebts'],
-  ...['recordsProvenOutlets', 'isProof', 'isDns', 'ring-guests', 'ring-repeated', "'isGroup'"],
+  ...['recordsProvenOutlets', 'isProof', 'isDns', 'isRingDeclined', 'ring-guests', 'ring-repeated', "'isGroup'"],
   ...['command [', 'came back by Alertmanager', 'do not answer\\.'],
 ]
 
@@ -56,6 +56,7 @@ describe.skipIf(files === undefined)('old shapes', () => {
       'src/app/migration.ts',
       'src/app/pair/pair-service.ts',
       'src/cli/stored-export.ts',
+      'src/core/guests/applications/migrated.ts',
       'src/core/restart.ts',
       'src/engine/pair/deps.ts',
       'src/engine/pair/election.ts',

@@ -9,6 +9,7 @@ import {
   DOWN_AFTER_MS,
   MAX_DOWN_AFTER_MS,
   RESTART_STAGES,
+  RING_CHOICES,
   SHALLOW_ANSWERS,
 } from '../core/state/features/applications.ts'
 import { guestOrderRequest } from './guest-orders.ts'
@@ -24,7 +25,12 @@ const applicationSchema = z.object({
     .describe('unique within the guest, such as `8096`, `80/health` or `53/udp`; it never includes a query'),
   title: z.string(),
   protocol: z.enum(APPLICATION_PROTOCOLS),
-  origin: z.enum(APPLICATION_ORIGINS),
+  origin: z
+    .enum([...APPLICATION_ORIGINS, 'confirmed'])
+    .describe('`confirmed` stands for an application that was found, and whose `choice` is `ring`'),
+  choice: z
+    .enum(RING_CHOICES)
+    .describe('what its owner wants of a failure; it is kept while the application is not watched'),
   state: z
     .enum(APPLICATION_STATES)
     .describe('`failing` has not lasted long enough to be `down`, and `learning` has not responded for an hour yet'),
@@ -114,7 +120,10 @@ const applicationIdSchema = singleLineString(600).describe('the ID of one of the
 export const applicationChoiceRequest = guestOrderRequest.extend({
   choice: z.discriminatedUnion('do', [
     additionSchema,
-    z.strictObject({ do: z.enum(['confirm', 'unconfirm', 'stop-watching', 'delete']), id: applicationIdSchema }),
+    z.strictObject({
+      do: z.enum(['confirm', 'unconfirm', 'stop-watching', 'watch', 'delete']),
+      id: applicationIdSchema,
+    }),
     z.strictObject({ do: z.literal('rename'), id: applicationIdSchema, name: nameSchema.optional() }),
     z.strictObject({ do: z.literal('mark-essential'), id: applicationIdSchema, isEssential: z.boolean() }),
     z.strictObject({ do: z.literal('allow-restart'), isAllowed: z.boolean() }),
@@ -157,7 +166,7 @@ export const APPLICATION_ROUTES = {
     path: '/api/v1/applications/choices',
     on: 'socket',
     description:
-      'Adds, confirms, renames, marks, deletes or stops watching an application of a guest, or allows restarts of the guest. `confirm` also undoes `stop-watching`.',
+      'Adds, confirms, renames, marks, deletes or stops watching an application of a guest, or allows restarts of the guest. `watch` undoes `stop-watching`, and restores the earlier choice. `confirm` undoes it too, and lets the application ring.',
     body: applicationChoiceRequest,
     response: orderResponse,
     refusalStatus: 409,

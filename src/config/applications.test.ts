@@ -37,7 +37,7 @@ test.each([
   expect(toApplicationPolicy(applications, 'main').guests.get(130)).toMatchObject({
     discovers: false,
     mayRestart: undefined,
-    checks: [{ ...application, origin: 'configured' }],
+    checks: [{ ...application, origin: 'configured', choice: 'ring' }],
   })
 })
 

@@ -24,6 +24,7 @@ function toApplication(check: Check): Application {
     id: getApplicationId(endpoint),
     name: check.name,
     origin: 'configured',
+    choice: 'ring',
     hasDefaultProtocol: check.protocol === undefined && check.url === undefined,
     isEssential: check.essential,
     downAfterMs: check.downAfter,

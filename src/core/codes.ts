@@ -344,6 +344,10 @@ export const EVENT_CODES = {
     'warning',
     'An announced or ordered restart of a guest could not be made, or has not helped.',
   ],
+  'dns-ring-ended': [
+    'warning',
+    'The DNS of a guest only warns since an upgrade, because its owner has not let it ring.',
+  ],
   'applications-changed': ['info', 'An operator has changed how the applications of a guest are watched.'],
   'guest-recovering': ['warning', 'A hung VM is being reset.'],
   'guest-reset-helped': ['info', 'A VM has shown a sign of life after its reset.'],

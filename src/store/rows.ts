@@ -1,5 +1,10 @@
 import { z } from 'zod'
-import { APPLICATION_PROTOCOLS, PERIOD_STATES, RESTART_STAGES } from '../core/state/features/applications.ts'
+import {
+  APPLICATION_PROTOCOLS,
+  PERIOD_STATES,
+  RESTART_STAGES,
+  RING_CHOICES,
+} from '../core/state/features/applications.ts'
 import { REQUEST_PURPOSES } from '../core/state/features/power.ts'
 import { START_PURPOSES } from '../core/state/features/starts.ts'
 import { HOST_STEPS, RUN_KINDS } from '../core/state/features/updates.ts'
@@ -412,6 +417,7 @@ const guestApplicationsRowSchema = z.looseObject({
         protocol: z.enum(APPLICATION_PROTOCOLS),
         port: z.int().min(1).max(65_535),
         path: z.string(),
+        choice: z.enum(RING_CHOICES),
       }),
     )
     .readonly(),

@@ -127,8 +127,10 @@ test('on a phone, an operator confirms an application and adds another, but not 
   await applications.getByText('Add a port or path').click()
   await applications.getByLabel('Port', { exact: true }).fill('9100')
   await button(applications, 'Add').click()
-  await shows(dialog(page), 'printers print')
-  await button(dialog(page), 'Cancel').click()
+  await shows(applications, 'printers print')
+  await applications.getByLabel('Port', { exact: true }).fill('http')
+  await button(applications, 'Add').click()
+  await shows(applications, 'The port must be a number from 1 to 65535.')
   await applications.getByLabel('Port', { exact: true }).fill('7000')
   await applications.getByLabel('Path').fill('/health?key=hunter2')
   await applications.getByLabel('Name').fill('Wiki')
@@ -147,6 +149,9 @@ test('a DNS check that fails says why, and is added all the same', async () => {
     await applications.getByLabel('Port', { exact: true }).inputValue(),
     await applications.getByLabel('Path').count(),
   ]).toEqual(['53', 0])
+  await applications.getByLabel('Protocol').selectOption('HTTP')
+  expect(await applications.getByLabel('Port', { exact: true }).inputValue()).toBe('')
+  await applications.getByLabel('Protocol').selectOption('DNS')
   await button(applications, 'Add').click()
   await shows(dialog(page), /DNS \(port 53\/udp\)/)
   await shows(dialog(page), 'The check fails now: connection refused.')
@@ -170,7 +175,9 @@ test('the link in the message about a missing application leads to "Stop watchin
   openPorts.add(2283)
   await link(page, 'Go to the guest').first().click()
   await button(page, 'Watch again').click()
-  await showsLater(row(card(page, 'Applications'), 'Immich'), /Immich up.*Rings/)
+  await showsLater(row(card(page, 'Applications'), 'Immich'), /Immich up.*Only warns/)
+  await button(row(card(page, 'Applications'), 'Immich'), 'Let it ring').click()
+  await shows(row(card(page, 'Applications'), 'Immich'), 'Rings')
 })
 
 test('on a phone, "Let them ring" and renaming need no dialog, but undoing and allowing downtime do', async () => {

@@ -51,11 +51,15 @@ describe.skipIf(missingPeers('transmission-daemon'))('Debian’s Transmission', 
     expect(await logIn()).toBe(403)
   })
 
-  test.each(['found', 'confirmed', 'added'])(
-    'a Transmission that was %s lets its owner in after 120 rounds, and its death is seen',
-    async (origin) => {
+  test.each([
+    ['found', 'undecided'],
+    ['found', 'ring'],
+    ['added', 'ring'],
+  ])(
+    'a Transmission that was %s, with the choice %s, lets its owner in after 120 rounds, and its death is seen',
+    async (origin, choice) => {
       const { port, logIn, kill } = await startTransmission()
-      const { check } = watchOnLoopback({ port, origin })
+      const { check } = watchOnLoopback({ port, origin, choice })
       expect(await check(120)).toMatchObject({ state: 'up' })
       expect(await logIn()).toBe(LOGGED_IN)
       await kill()

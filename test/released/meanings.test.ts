@@ -172,16 +172,16 @@ describe('the state of 0.10.0', () => {
     expect(open('schema-4-abb7c6a', moment).state.guestApplications).toMatchObject({
       'main/lxc/150': {
         applications: [
-          { id: '53/udp', protocol: 'dns', origin: 'confirmed', isEssential: true },
-          { id: '80', isRingDeclined: true },
+          { id: '53/udp', protocol: 'dns', choice: 'ring', isEssential: true },
+          { id: '80', choice: 'warn' },
         ],
       },
-      'main/lxc/151': { mayRestart: true, applications: [{ id: '8096', origin: 'confirmed' }] },
+      'main/lxc/151': { mayRestart: true, applications: [{ id: '8096', origin: 'found', choice: 'ring' }] },
       'main/lxc/152': {
         applications: [
           { id: '3000', downAfterMs: 3_600_000 },
           { id: '8080', isIgnored: true },
-          { id: '7000/health', name: 'Wiki', origin: 'added' },
+          { id: '7000/health', name: 'Wiki', origin: 'added', choice: 'ring' },
         ],
       },
     })

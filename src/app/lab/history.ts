@@ -57,7 +57,15 @@ function listHostDays(host: string, failures: readonly PastFailure[], nowMs: num
 
 function toFoundApplication(server: ApplicationServer, failures: readonly PastFailure[], nowMs: number): Change {
   const { cluster, guest, name, address, port } = server
-  const application = { id: String(port), protocol: 'http', port, path: '/', name, origin: 'found' } as const
+  const application = {
+    id: String(port),
+    protocol: 'http',
+    port,
+    path: '/',
+    name,
+    origin: 'found',
+    choice: 'undecided',
+  } as const
   const periods: ApplicationPeriod[] = [{ state: 'up', sinceMs: nowMs - ARCHIVE_RETENTION_MS }]
   for (const { startMs, ending } of failures.filter(({ guests }) => guests.includes(guest)))
     periods.push({ state: 'down', sinceMs: startMs }, { state: 'up', sinceMs: ending.atMs })

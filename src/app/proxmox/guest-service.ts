@@ -75,6 +75,18 @@ export class GuestService {
     choose: ({ cluster, guest, by }, choice) =>
       this.getMonitor(cluster)?.applications.choose(guest, choice, by) ??
       failure('not-found', `There is no cluster named ${cluster}.`),
+    previewChoice: (request, choice) => {
+      const found = this.#findGuest(request)
+      if (!found.ok) return undefined
+      const {
+        guest,
+        monitor: { applications },
+      } = found
+      return {
+        report: applications.describe(guest, choice),
+        restarts: applications.createRestartPredictor()(guest, choice),
+      }
+    },
     getFirstScan: () => {
       const scans = this.#monitors().flatMap(({ applications }) => applications.firstScan.getProgress() ?? [])
       if (scans.length === 0) return undefined

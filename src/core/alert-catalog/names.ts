@@ -124,6 +124,7 @@ export type OwnAlertName =
   | 'ProxmoxGuestHung'
   | 'ProxmoxGuestReset'
   | 'ProxmoxGuestStartedWithoutShare'
+  | 'ProxmoxGuestDnsOnlyWarns'
   | 'ProxmoxGuestsBroughtBack'
   | 'ProxmoxHardwareTimerLost'
   | 'ProxmoxHostDown'

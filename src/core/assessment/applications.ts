@@ -5,6 +5,7 @@ import type { ApplicationReport, ApplicationStatus } from '../state/features/app
 import { addMs, MINUTE_MS } from '../time.ts'
 import type { Standing } from './condition.ts'
 import { findConsoleExcuse, findStartExcuse, keepCurrent } from './excuses.ts'
+import { isLetRing, readChoice } from './ringing.ts'
 import type { ApplicationFailure, Excuse, GuestFacts } from './types.ts'
 
 // This file says which of a guest's dead applications ring, and what excuses them.
@@ -22,17 +23,6 @@ const ANSWERING: Excuse = { code: 'answer', sentence: 'It has responded to the l
 /** A boot is seen before its task, and may cure an application whose ring a console has held back. */
 const STARTING: Excuse = { code: 'boot', sentence: 'Its guest has just booted.' }
 const ONLY_WARNS: Excuse = { code: 'choice', sentence: 'You have chosen “Only warn” for it.' }
-
-/** An application without a choice may have been removed, so it rings only if restarts have not helped. */
-export function isWorthRinging(
-  { restart, restartHold }: Pick<ApplicationReport, 'restartHold'> & { readonly restart?: { readonly stage: string } },
-  { origin, isRingDeclined }: ApplicationStatus,
-): boolean {
-  if (origin !== 'found') return true
-  return !isRingDeclined && (restart?.stage === 'failed' || restartHold?.code === 'daily-budget')
-}
-
-export const isLetRing = ({ origin, isIgnored }: ApplicationStatus) => origin !== 'found' && !isIgnored
 
 /**
  * Reports whether a guest without "Start at boot" has stopped without a task or a known failure, and has an application
@@ -58,7 +48,8 @@ export function listApplicationFailures(
   return report.applications.flatMap((application) => {
     if (application.state !== 'down' || application.down === undefined) return []
     const { sinceMs } = application.down
-    const rings = isWorthRinging(report, application)
+    const choice = readChoice(application, report)
+    const rings = choice === 'ring'
     const probeExcuse = findProbeExcuse(guest, report, application, facts)
     const excuses = [
       guestExcuse,
@@ -68,7 +59,7 @@ export function listApplicationFailures(
       ...(rings ? listOwnersWork(guest, report, sinceMs, application, facts) : []),
       guestExcuse && SUPERSEDED,
       application.isAnswering ? ANSWERING : undefined,
-      application.origin === 'found' && application.isRingDeclined ? ONLY_WARNS : undefined,
+      choice === 'warn' ? ONLY_WARNS : undefined,
       application.isStarting && probeExcuse ? { ...STARTING, untilMs: probeExcuse.untilMs } : undefined,
     ]
     return { application, sinceMs, rings, excuses: keepCurrent(excuses, facts) }

@@ -20,7 +20,7 @@ import {
 
 // The assessment says what a guest is doing. Checks, problems, remedies and screens say what follows from that.
 
-export { isLetRing, isWorthRinging, SUPERSEDED } from './applications.ts'
+export { SUPERSEDED } from './applications.ts'
 export { START_MS } from './condition.ts'
 export { findExplainingTask } from './excuses.ts'
 

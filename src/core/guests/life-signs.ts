@@ -1,4 +1,5 @@
 import { toRecordKey } from '../alert-catalog/names.ts'
+import { isLetRing } from '../assessment/ringing.ts'
 import type { GuestRun } from '../cluster/guest-runs.ts'
 import { indexGuestsById } from '../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
@@ -128,8 +129,10 @@ export function wereApplicationsProbed(guest: GuestApplications): boolean {
 }
 
 /** The silence of an application that may be off says as little about its guest as that of one that was only found. */
-function toSign(guest: GuestApplications, { id, origin }: Application): LifeSign {
-  return origin === 'found' || findAllowanceMs(guest, id) !== undefined ? 'found-application' : 'application'
+function toSign(guest: GuestApplications, application: Application): LifeSign {
+  return isLetRing(application) && findAllowanceMs(guest, application.id) === undefined
+    ? 'application'
+    : 'found-application'
 }
 
 /** Leaves out the signs that the owner has turned off since they worked. */

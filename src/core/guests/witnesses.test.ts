@@ -11,7 +11,7 @@ const WEB = { protocol: 'http', port: 8080, path: '/' }
 
 function withApplication(application, reply) {
   return {
-    policy: { discovers: false, checks: [{ id: 'it', origin: 'configured', ...WEB, ...application }] },
+    policy: { discovers: false, checks: [{ id: 'it', origin: 'configured', choice: 'ring', ...WEB, ...application }] },
     record: { applications: [] },
     observations: { health: { it: { reply: { outcome: 'answered', address: ADDRESS, ...reply } } } },
   }

@@ -57,7 +57,7 @@ export function hasOtherAddress({ address }: Witness, guest: GuestModel, applica
 /** Reports whether a guest has a reason not to be probed that will pass, such as a backup or the absence of its node. */
 export function isBrieflyUnprobed(guest: GuestModel, surroundings: Surroundings): boolean {
   const code = findExcuse(guest, surroundings)?.code
-  return code !== undefined && guest.running !== false && code !== 'tag' && code !== 'frozen'
+  return code !== undefined && guest.running !== false && !['tag', 'frozen', 'hung'].includes(code)
 }
 
 /**

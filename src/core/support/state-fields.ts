@@ -506,6 +506,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     protocols: 'omit',
     mutePorts: 'omit',
     titleNames: 'omit',
+    staleTitlePorts: 'omit',
     run: 'omit',
     down: 'omit',
     history: 'omit',

@@ -19,9 +19,9 @@ const PING = { address: '192.0.2.7', replying: '192.0.2.7' }
 const [NODE_ADDRESS, SHARED_ADDRESS] = ['192.0.2.11', '192.0.2.12']
 const DOCKER_ADDRESS = '172.17.0.1'
 const MAINTENANCE = { isInMaintenance: true }
-const APPLICATION = { application: 'confirmed' }
+const APPLICATION = { application: 'ring' }
 const SLEEPY = { ...APPLICATION, downAfterMs: 60 * MINUTE_MS }
-const FOUND = { application: 'found' }
+const FOUND = { application: 'undecided' }
 
 /** Returns a guest that has shown these signs for two minutes. */
 async function open(signs, fields = {}) {
@@ -33,7 +33,7 @@ async function open(signs, fields = {}) {
   const run = { node: 'pve1', upMs: 1 }
   const journal = new MemoryServiceJournal()
   const state = initialState(EMPTY_SNAPSHOT, POLICY, NOW)
-  const checks = signs.application ? [{ id: '80', origin: signs.application, downAfterMs: signs.downAfterMs }] : []
+  const checks = signs.application ? [{ id: '80', choice: signs.application, downAfterMs: signs.downAfterMs }] : []
   const deps = {
     journal,
     watch: MODEL,

@@ -6,8 +6,13 @@ import { findMatchingSilence, parseSilences } from '../../core/alerts/routing/mu
 import { checkAlertLabels } from '../../core/checks/catalog.ts'
 import { isUnwatchedGuest, listConfirmableIds } from '../../core/checks/guests/application-results.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
-import { isConsentOffered } from '../../core/guests/applications/choices.ts'
-import { type ApplicationAlertName, predictFailure } from '../../core/guests/applications/outlook.ts'
+import { type ApplicationChoice, isConsentOffered } from '../../core/guests/applications/choices.ts'
+import {
+  type ApplicationAlertName,
+  type FailureOutlook,
+  predictFailure,
+  predictResponse,
+} from '../../core/guests/applications/outlook.ts'
 import { yieldToTimers } from '../../io/event-loop.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { toApplicationView, toGuestView } from '../views/applications.ts'
@@ -53,6 +58,22 @@ export function createApplicationRowBuilder(daemon: Daemon, model: ClusterModel)
       isConsentOffered: isConsentOffered(report),
     }
   }
+}
+
+/** Applies a choice to a copy of the guest's record, and predicts the failure of application `id` as its row would. */
+export function predictAfterChoice(
+  daemon: Daemon,
+  { model, guest }: { readonly model: ClusterModel; readonly guest: GuestModel },
+  choice: ApplicationChoice,
+  id: string,
+): (FailureOutlook & { readonly downAfterMs?: number }) | undefined {
+  const request = { cluster: model.cluster, guest: guest.id }
+  const { report, restarts } = daemon.applicationChoices?.()?.previewChoice(request, choice) ?? {}
+  const application = report?.applications.find((each) => each.id === id)
+  if (report === undefined || application === undefined || application.state === 'ignored') return undefined
+  const isDelivered = createDeliveryCheck(daemon, model.cluster)
+  const outlook = predictResponse(report, application, restarts?.get(id), (alert) => isDelivered(alert, guest, id))
+  return { ...outlook, downAfterMs: application.downAfterMs }
 }
 
 /** Returns a function that reports whether an alert about an application would be sent to anyone now. */

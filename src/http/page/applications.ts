@@ -4,6 +4,7 @@ import { formatDownAfter } from '../../api/text/down-after.ts'
 import { isApplicationAlert } from '../../core/alert-catalog/guest-conditions.ts'
 import { isAlert } from '../../core/alert-catalog/names.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
+import { isLetRing } from '../../core/assessment/ringing.ts'
 import { indexGuestsById } from '../../core/cluster/guest-state.ts'
 import { capitalize, formatGuestName, stripFinalPeriod } from '../../core/format.ts'
 import { withName } from '../../core/guests/applications/names.ts'
@@ -17,14 +18,12 @@ import type { Daemon } from '../../ports/daemon.ts'
 import type { GuestOrderRequest } from '../../ports/guest-orders.ts'
 import { buildApplicationsView } from '../views/applications.ts'
 import { findClusterByName, getCheckContext } from '../views/cluster-models.ts'
+import { predictAfterChoice } from './application-rows.ts'
 import { previewDownAfter } from './down-after.ts'
 import { findGuests } from './guests.ts'
 import type { PreviewDetails } from './preview-order.ts'
 
 // This file offers and previews the page's actions on applications.
-
-const describeRing = (downAfterMs: number | undefined) =>
-  `If it fails for ${formatDownAfter(downAfterMs)}, your phone will ring.`
 
 function findRecord(state: State, { source, labels }: Incident) {
   const isOwn = source === 'own' && isApplicationAlert(labels.alertname)
@@ -40,7 +39,7 @@ export function findApplicationRemedy(state: State, incident: Incident): AlertRo
     return isPending ? { order: 'cancel-restart', id: incident.id, name: `${cluster}/${guest}` } : undefined
   }
   const application = record?.applications.find((each) => each.id === id && !each.isIgnored)
-  if (record === undefined || application?.origin !== 'found') return undefined
+  if (record === undefined || application === undefined || isLetRing(application)) return undefined
   const name = `${formatApplication(withName(record, application))} in guest ${vmid}`
   return { order: 'choose-application', cluster, guest, name, choice: { do: 'stop-watching', id: application.id } }
 }
@@ -95,21 +94,24 @@ export async function previewApplicationChoice(
   }
   if (choice.do === 'add') {
     const reply = await daemon.applicationChoices?.()?.tryCheck(request, choice)
-    return previewAddition(view, withName({}, toApplication(choice)), reply)
+    const added = withName({}, toApplication(choice))
+    return previewAddition(view, added, describeFailure(daemon, request, added.id), reply)
   }
   const application = view.applications.find(({ id }) => id === choice.id)
   if (application === undefined)
     return { will: [], refused: { code: 'not-found', sentence: `${view.title} has no such application.` } }
   const subject = `${application.title} in ${view.title}`
+  const outlook = describeFailure(daemon, request, application.id)
   switch (choice.do) {
     case 'confirm':
-      return { will: [`The watchdog will watch ${subject}.`, describeRing(application.downAfterMs)] }
+    case 'watch':
+      return { will: [`The watchdog will watch ${subject}.`, ...outlook] }
     case 'unconfirm':
-      return previewUndoneConfirmation(subject, application)
+      return previewUndoneConfirmation(subject, application, outlook)
     case 'rename':
       return { will: [`The watchdog will rename ${subject}.`] }
     case 'delete':
-      return previewDeletion(subject, application)
+      return previewDeletion(subject, application, outlook)
     case 'stop-watching':
       return {
         will: [`The watchdog will neither probe nor report ${subject}, until you undo this on the guest’s screen.`],
@@ -119,26 +121,33 @@ export async function previewApplicationChoice(
     case 'mark-essential': {
       const effect = choice.isEssential ? 'will be enough' : 'will no longer be enough'
       return {
-        will: [
-          `A failure of ${subject} ${effect} to restart the guest, if restarts are allowed.`,
-          describeRing(application.downAfterMs),
-        ],
+        will: [`A failure of ${subject} ${effect} to restart the guest, if restarts are allowed.`, ...outlook],
       }
     }
   }
+}
+
+/** Says what the failure of an application would lead to after a choice. It says nothing if that is not watched then. */
+function describeFailure(daemon: Daemon, { cluster, guest, choice }: ApplicationChoiceRequest, id: string): string[] {
+  const [found] = findGuests(daemon, `${cluster}/${guest}`)
+  const outlook = found && predictAfterChoice(daemon, found, choice, id)
+  return outlook
+    ? [`It is down once it has failed for ${formatDownAfter(outlook.downAfterMs)}. ${outlook.sentence}`]
+    : []
 }
 
 /** A check that fails can be stored all the same, because its application may only be off for now. */
 function previewAddition(
   view: GuestApplicationsView,
   application: Application,
+  outlook: readonly string[],
   reply?: ApplicationReply,
 ): PreviewDetails {
   const { outcome = 'unknown', detail = '' } = reply ?? {}
   const reason = stripFinalPeriod(detail)
   const will = [
     `The watchdog will probe ${formatApplication(application)} in ${view.title} about once a minute.`,
-    describeRing(view.downAfterMs),
+    ...outlook,
   ]
   const against = view.applications
     .filter(({ id, state }) => id === application.id && state !== 'learning' && state !== 'ignored')
@@ -151,20 +160,25 @@ function previewAddition(
   return { will, against: [warning, ...against], facts: outcome }
 }
 
-function previewUndoneConfirmation(subject: string, { state, isEssential }: ApplicationView): PreviewDetails {
+function previewUndoneConfirmation(
+  subject: string,
+  { state }: ApplicationView,
+  outlook: readonly string[],
+): PreviewDetails {
   return {
-    will: [
-      `A failure of ${subject} will give one warning and will not ring.`,
-      ...(isEssential ? ['It will no longer be essential.'] : []),
-    ],
+    will: [`A failure of ${subject} will not ring.`, ...outlook],
     against: state === 'down' ? ['Its open alert stays as it is, until it responds or you stop watching it.'] : [],
   }
 }
 
-function previewDeletion(subject: string, { state }: ApplicationView): PreviewDetails {
+/** There is an outlook only if the check that the added one has replaced is watched again. */
+function previewDeletion(subject: string, { state }: ApplicationView, outlook: readonly string[]): PreviewDetails {
+  const sequel =
+    outlook.length > 0 ? 'The check that it has replaced will return.' : 'On a common web port, it may be found again.'
   return {
     will: [
-      `The watchdog will forget ${subject}. On a common web port, it may be found again.`,
+      `The watchdog will forget ${subject}. ${sequel}`,
+      ...outlook,
       ...(state === 'down'
         ? ['Its alert will end, and a restart that was announced only for it will be called off.']
         : []),

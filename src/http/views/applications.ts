@@ -1,4 +1,5 @@
 import type { ApplicationView, GuestApplicationsView } from '../../api/applications.ts'
+import { ringsIfWatched } from '../../core/assessment/ringing.ts'
 import {
   type ApplicationCounts,
   buildGuestReports,
@@ -74,6 +75,7 @@ export function toApplicationView(
     title,
     protocol,
     origin,
+    choice,
     state,
     isEssential = false,
     down,
@@ -85,7 +87,8 @@ export function toApplicationView(
     id,
     title,
     protocol,
-    origin,
+    origin: origin === 'found' && ringsIfWatched(application) ? 'confirmed' : origin,
+    choice,
     state,
     isEssential,
     isUnanswered: unansweredIds.includes(id) || undefined,

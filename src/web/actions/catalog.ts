@@ -116,6 +116,8 @@ function choiceLabels({ choice, name }: ApplicationAction): readonly [verb: stri
       return ['Delete', `Delete ${name}`]
     case 'stop-watching':
       return ['Stop watching', `Stop watching ${name}`]
+    case 'watch':
+      return ['Watch again', `Watch ${name} again`]
     case 'set-down-after': {
       const time = formatDownAfter(choice.downAfterMs)
       return [`May be off for ${time}`, `Let ${name} be off for ${time}`]

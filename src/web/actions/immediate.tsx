@@ -7,7 +7,7 @@ import { type ActionResponse, describeActionReply, isPlainSuccess } from './outc
 
 // This file sends the few actions that need no dialog, because they change no machine and can be undone.
 
-const IMMEDIATE_CHOICES = ['confirm', 'rename', 'stop-watching']
+const IMMEDIATE_CHOICES = ['confirm', 'rename', 'stop-watching', 'watch']
 const SUCCESS_SHOWN_MS = 5_000
 
 const outcome = new Observable<readonly StatusMessage[]>([])

@@ -45,7 +45,7 @@ export function toAction(
 
 /** One application, which unfolds to show its last probe and its choices. A guest's own screen omits `guestLabel`. */
 export function ApplicationLine({ view, application, guestLabel }: Props & { guestLabel?: string }) {
-  const { id, title, state, origin, availability, outlook } = application
+  const { id, title, state, choice, availability, outlook } = application
   const [isOpen, setOpen] = useState(false)
   const [tone, stateLabel] = STATE_BADGES[isOffByHabit(application) ? 'off' : state]
   const isIgnored = state === 'ignored'
@@ -69,12 +69,8 @@ export function ApplicationLine({ view, application, guestLabel }: Props & { gue
         <span class={outlook.rings ? undefined : 'dim'} title={outlook.sentence}>
           {outlook.rings && <Icon name="bell" />} {outlook.label}
         </span>
-        {(isIgnored || origin === 'found') && (
-          <ActionButton
-            isLinkStyle
-            label={isIgnored ? 'Watch again' : undefined}
-            action={toAction(view, { do: 'confirm', id }, title)}
-          />
+        {(isIgnored || choice !== 'ring') && (
+          <ActionButton isLinkStyle action={toAction(view, { do: isIgnored ? 'watch' : 'confirm', id }, title)} />
         )}
       </div>
       <button
@@ -145,7 +141,7 @@ function listChoices(application: ApplicationRow): ApplicationAction['choice'][]
     ...times
       .filter((time) => time !== application.downAfterMs)
       .map((downAfterMs) => ({ do: 'set-down-after', id, downAfterMs }) as const),
-    { do: 'mark-essential', id, isEssential: !isEssential },
+    ...(state === 'learning' ? [] : [{ do: 'mark-essential', id, isEssential: !isEssential } as const]),
     ...(origin === 'confirmed' || isUnanswered ? [{ do: 'unconfirm', id } as const] : []),
     { do: 'stop-watching', id },
     ...deletion,

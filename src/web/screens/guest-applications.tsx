@@ -1,7 +1,10 @@
 import { useState } from 'preact/hooks'
 import type { Overview } from '../../api/page.ts'
 import type { GuestApplicationRows } from '../../api/page-applications.ts'
+import { capitalize } from '../../core/format.ts'
+import { explainForbiddenPort, type PortCheck } from '../../core/guests/applications/ports.ts'
 import { formatRoundedDuration } from '../../core/problems/format.ts'
+import { APPLICATION_NAME, APPLICATION_PATH } from '../../core/state/features/applications.ts'
 import { ActionButton, proposeAction, shouldShowActionButtons } from '../actions/button.tsx'
 import { formatApproximateAge, getRemainingMs } from '../data/live.ts'
 import { Card } from '../parts/card.tsx'
@@ -98,20 +101,40 @@ function RestartConsent({ view }: Props) {
   )
 }
 
+/** The API refuses the same checks, but in the words of its schema. */
+function explainMistake(check: PortCheck & { readonly name?: string }): string | undefined {
+  const { port, path, name } = check
+  if (!Number.isInteger(port) || port < 1 || port > 65_535) return 'The port must be a number from 1 to 65535.'
+  if (!APPLICATION_PATH.pattern.test(path)) return `${capitalize(APPLICATION_PATH.message)}.`
+  if (name !== undefined && !APPLICATION_NAME.pattern.test(name))
+    return 'The name must be one line of at most 60 characters.'
+  const reason = explainForbiddenPort(check)
+  return reason && `The watchdog does not probe this, because ${reason}.`
+}
+
 function AddForm({ view }: Props) {
   const [protocol, setProtocol] = useState<(typeof PROTOCOL_OPTIONS)[number][0]>('http')
   const [port, setPort] = useState('')
   const [path, setPath] = useState('')
   const [name, setName] = useState('')
+  const [mistake, setMistake] = useState<string>()
   const hasPath = protocol.startsWith('http')
   const chooseProtocol = (chosen: typeof protocol) => {
     setProtocol(chosen)
     if (chosen === 'dns' && port === '') setPort(DNS_PORT)
+    if (protocol === 'dns' && port === DNS_PORT) setPort('')
   }
   const propose = (event: Event) => {
     event.preventDefault()
-    const endpoint = { protocol, port: Number(port), path: (hasPath && path.trim()) || '/' }
-    proposeAction(toAction(view, { do: 'add', ...endpoint, name: name.trim() || undefined }))
+    const check = {
+      protocol,
+      port: Number(port),
+      path: (hasPath && path.trim()) || '/',
+      name: name.trim() || undefined,
+    }
+    const found = explainMistake(check)
+    setMistake(found)
+    if (found === undefined) proposeAction(toAction(view, { do: 'add', ...check }))
   }
   return (
     <li>
@@ -129,6 +152,7 @@ function AddForm({ view }: Props) {
             {hasPath && <TextField label="Path" placeholder="/" value={path} onChange={setPath} />}
             <TextField label="Name (optional)" value={name} onChange={setName} />
           </div>
+          <div role="alert">{mistake && <Note tone="warning">{mistake}</Note>}</div>
           <button type="submit" aria-haspopup="dialog">
             Add
           </button>

@@ -6,7 +6,14 @@ import {
 } from '../../../src/core/state/features/applications.ts'
 import { DAY_MS } from '../../../src/core/time.ts'
 
-export const JELLYFIN: Application = { id: '8096', protocol: 'http', port: 8096, path: '/', origin: 'found' }
+export const JELLYFIN: Application = {
+  id: '8096',
+  protocol: 'http',
+  port: 8096,
+  path: '/',
+  origin: 'found',
+  choice: 'undecided',
+}
 
 /** A guest in which Jellyfin was found, as it is after a start of the watchdog. */
 export const GUEST: GuestApplications = {

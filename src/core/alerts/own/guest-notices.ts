@@ -16,6 +16,13 @@ export const GUEST_NOTICES = {
     events: ['guest-started-without-share'],
     summary: firstClause,
   }),
+  ProxmoxGuestDnsOnlyWarns: notice({
+    severity: 'warning',
+    about: 'guest',
+    means: 'The DNS of a guest rang before an upgrade of the watchdog, and now only warns.',
+    events: ['dns-ring-ended'],
+    summary: firstClause,
+  }),
   ImageMissing: notice({
     severity: 'warning',
     about: 'watchdog',

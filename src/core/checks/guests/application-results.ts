@@ -1,3 +1,4 @@
+import { readChoice } from '../../assessment/ringing.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import type { Hold } from '../../codes.ts'
 import { formatCount, formatGuestName, stripFinalPeriod } from '../../format.ts'
@@ -23,11 +24,11 @@ export const listGuestReports = memoizeByIdentity(buildGuestReports)
 
 export const isWatched = ({ state }: ApplicationStatus) => state !== 'ignored' && state !== 'learning'
 
-/** Lists what "Let them ring" covers: the found applications that are not down, unless their owner wants only a warning. */
+/** Lists what "Let them ring" covers: the undecided applications that are watched and not down. */
 export function listConfirmableIds({ applications, notWatched }: ApplicationReport): string[] {
   if (notWatched !== undefined) return []
   return applications
-    .filter(({ origin, isRingDeclined }) => origin === 'found' && !isRingDeclined)
+    .filter((application) => readChoice(application) === 'undecided')
     .filter(({ state }) => state === 'up' || state === 'failing')
     .map(({ id }) => id)
 }

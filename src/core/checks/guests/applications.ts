@@ -1,6 +1,7 @@
 import type { CheckAlertName } from '../../alert-catalog/names.ts'
 import type { Present } from '../../alert-catalog/text.ts'
 import { assessGuest, explainDelay, listTroubledGuests } from '../../assessment/assess.ts'
+import { isLetRing } from '../../assessment/ringing.ts'
 import type { ApplicationFailure } from '../../assessment/types.ts'
 import { adviseOnLocks, describeLeftoverLock } from '../../cluster/guest-locks.ts'
 import { indexGuestsById, isSilenced } from '../../cluster/guest-state.ts'
@@ -402,9 +403,7 @@ const applicationStalled: CheckAlert = {
     const { guest, applications } = reported
     if (isSilenced(guest) || !guest.running) return describeRetirement(guest)
     const { facts } = findAlert(context, 'PveApplicationStalled', subject) ?? {}
-    const answering = applications.filter(
-      ({ id, origin, isIgnored }) => facts?.applicationIds?.includes(id) && origin !== 'found' && !isIgnored,
-    )
+    const answering = applications.filter((each) => facts?.applicationIds?.includes(each.id) && isLetRing(each))
     return answering.length === 0
       ? describeRetirement(guest, facts?.applicationNames)
       : words`${describeAnswers(guest, answering)}.`
@@ -429,7 +428,7 @@ export const guestApplications: Check = {
   listUncheckedItems: (context) => [
     ...listReports(context).flatMap(({ guest, applications }) =>
       applications
-        .filter(({ isUnchecked, origin }) => isUnchecked && origin !== 'found')
+        .filter((each) => each.isUnchecked && isLetRing(each))
         .map(({ title, detail = '' }) => ({
           node: guest.node,
           description: `${title} in ${formatGuestName(guest)}`,

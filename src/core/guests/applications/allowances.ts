@@ -1,7 +1,5 @@
 import { type ApplicationAbsence, DOWN_AFTER_MS, type GuestApplications } from '../../state/features/applications.ts'
 import { addMs, elapsedMs, HOUR_MS } from '../../time.ts'
-import { listApplications } from './listing.ts'
-import { DNS_ID } from './ports.ts'
 
 // This file knows how long the owner allows an application to be off, and whether that time is over.
 
@@ -11,8 +9,7 @@ const MAX_UNPROBED_MS = 6 * HOUR_MS
 /** Returns undefined for an application that has the usual six minutes. */
 export function findAllowanceMs({ policy, record }: GuestApplications, id: string): number | undefined {
   const check = policy.checks.find((each) => each.id === id)
-  const stored = id === DNS_ID ? listApplications({ policy, record }) : record.applications
-  const chosen = check === undefined ? stored.find((each) => each.id === id) : undefined
+  const chosen = check === undefined ? record.applications.find((each) => each.id === id) : undefined
   const downAfterMs = check?.downAfterMs ?? policy.downAfterMs ?? chosen?.downAfterMs
   return downAfterMs === DOWN_AFTER_MS ? undefined : downAfterMs
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { addPort, choose, GUEST, JELLYFIN } from '../../../../test/support/core/guest-applications.ts'
 import { listConfirmableIds } from '../../checks/guests/application-results.ts'
-import { APPLICATION_ORIGINS, APPLICATION_STATES } from '../../state/features/applications.ts'
+import { APPLICATION_STATES, RING_CHOICES } from '../../state/features/applications.ts'
 import { applyAnswers, applyChoice, followIdentity, isConsentOffered } from './choices.ts'
 import { listUndiscovered, listWatched } from './health.ts'
 import { chooseProtocol } from './protocols.ts'
@@ -40,44 +40,70 @@ test('"stop watching" ends the outage of an application, and its port is left al
   const stopped = choose(DOWN, { do: 'stop-watching', id })
   expect(stopped.record.down).toEqual([])
   expect([...listWatched(stopped), ...listUndiscovered(stopped)].map(({ port }) => port)).not.toContain(8096)
-  expect(listWatched(choose(stopped, { do: 'confirm', id }))).toMatchObject([{ id, origin: 'confirmed' }])
+  expect(listWatched(choose(stopped, { do: 'confirm', id }))).toMatchObject([{ id, choice: 'ring' }])
 })
 
-test('marking an application as essential confirms it, and does not end its outage', () => {
-  expect(choose(DOWN, { do: 'mark-essential', id, isEssential: true }).record).toMatchObject({
-    applications: [{ origin: 'confirmed', isEssential: true }],
-    down: [{ id }],
-  })
+const CHOSEN = {
+  undecided: GUEST,
+  ring: choose(GUEST, { do: 'confirm', id }),
+  warn: choose(GUEST, { do: 'unconfirm', id }),
+}
+
+test.each(RING_CHOICES)('"Watch again" restores the choice %s', (choice) => {
+  const guest = [
+    { do: 'stop-watching', id },
+    { do: 'watch', id },
+  ].reduce(choose, CHOSEN[choice])
+  expect(listWatched(guest)).toMatchObject([{ id, choice }])
 })
 
-test('undoing a confirmation removes the mark "essential", and is refused if it would end the watching', () => {
-  const essential = choose(GUEST, { do: 'mark-essential', id, isEssential: true })
-  expect(listWatched(choose(essential, { do: 'unconfirm', id }))).toMatchObject([
-    { origin: 'found', isEssential: false },
+test.each(RING_CHOICES)('setting and removing the mark "essential" leaves the choice %s alone', (choice) => {
+  const marked = choose(CHOSEN[choice], { do: 'mark-essential', id, isEssential: true })
+  const unmarked = choose(marked, { do: 'mark-essential', id, isEssential: false })
+  expect([marked, unmarked].flatMap(listWatched)).toMatchObject([
+    { choice, isEssential: true },
+    { choice, isEssential: false },
   ])
-  for (const guest of [{ ...essential, policy: { discovers: false, checks: [] } }, choose(GUEST, addPort(8096))])
+})
+
+test('marking an application as essential does not end its outage, and "Only warn" leaves the mark', () => {
+  const choices = [
+    { do: 'mark-essential', id, isEssential: true },
+    { do: 'unconfirm', id },
+  ]
+  expect(choices.reduce(choose, DOWN).record).toMatchObject({ applications: [{ isEssential: true }], down: [{ id }] })
+})
+
+test('"Only warn" is refused if it would end the watching, and for an added application', () => {
+  for (const guest of [{ ...CHOSEN.ring, policy: { discovers: false, checks: [] } }, choose(GUEST, addPort(8096))])
     expect(applyChoice(guest, { do: 'unconfirm', id })).toMatchObject({ code: 'not-applicable' })
+})
+
+test('deleting an added check brings back the found one that it has replaced, with its choices', () => {
+  const choices = [{ ...addPort(8096), protocol: 'tcp' }, addPort(8096), { do: 'delete', id }]
+  expect(listWatched(choices.reduce(choose, CHOSEN.warn))).toEqual(listWatched(CHOSEN.warn))
 })
 
 test('renaming neither confirms an application nor ends its outage, and no name brings back the usual one', () => {
   const renamed = choose(DOWN, { do: 'rename', id, name: 'Films' })
-  expect(renamed.record).toMatchObject({ applications: [{ name: 'Films', origin: 'found' }], down: [{ id }] })
+  expect(renamed.record).toMatchObject({ applications: [{ name: 'Films', choice: 'undecided' }], down: [{ id }] })
   expect(listWatched(choose(renamed, { do: 'rename', id }))).toMatchObject([{ name: 'Jellyfin or Emby' }])
 })
 
 test('only an added application can be deleted, and its outage ends with it', () => {
   expect(applyChoice(DOWN, { do: 'delete', id })).toMatchObject({ code: 'not-applicable' })
+  expect([addPort(81), { do: 'delete', id: '81' }].reduce(choose, GUEST).record.applications).toEqual([JELLYFIN])
   expect([addPort(8096), { do: 'delete', id }].reduce(choose, DOWN).record).toMatchObject({
-    applications: [],
+    applications: [JELLYFIN],
     down: [],
   })
 })
 
 test('"Let them ring" covers only the found applications that are watched and not down', () => {
-  const applications = APPLICATION_ORIGINS.flatMap((origin) =>
-    APPLICATION_STATES.map((state) => ({ id: `${origin} ${state}`, origin, state })),
+  const applications = RING_CHOICES.flatMap((choice) =>
+    APPLICATION_STATES.map((state) => ({ id: `${choice} ${state}`, choice, state })),
   )
-  expect(listConfirmableIds({ applications })).toEqual(['found up', 'found failing'])
+  expect(listConfirmableIds({ applications })).toEqual(['undecided up', 'undecided failing'])
   expect(listConfirmableIds({ applications, notWatched: { code: 'duplicate' } })).toEqual([])
 })
 
@@ -120,7 +146,7 @@ test('the removal of a node, or of the same ID in another cluster, leaves the ch
 
 test('"Let them ring" leaves the other applications of a guest as they are', () => {
   const { applications } = applyAnswers(choose(GUEST, addPort(81)), [{ id, rings: true }]).record
-  expect(applications.map(({ origin }) => origin)).toEqual(['confirmed', 'added'])
+  expect(applications.map(({ origin, choice }) => `${origin} ${choice}`)).toEqual(['found ring', 'added ring'])
 })
 
 test('restarts are not offered for a guest that would never be restarted, or that has nothing watched', () => {

@@ -1,3 +1,4 @@
+import { isLetRing, ringsIfWatched } from '../../assessment/ringing.ts'
 import type { SubjectChange } from '../../cluster/identities.ts'
 import { formatDurationText } from '../../format.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'
@@ -21,8 +22,8 @@ export const MAX_APPLICATIONS = 64
 
 export type ApplicationChoice =
   | (PortCheck & { readonly do: 'add'; readonly name?: string })
-  /** `confirm` also watches an application again that was stopped. */
-  | { readonly do: 'confirm' | 'unconfirm' | 'stop-watching' | 'delete'; readonly id: string }
+  /** `watch` undoes `stop-watching`. So does `confirm`, which also lets the application ring. */
+  | { readonly do: 'confirm' | 'unconfirm' | 'stop-watching' | 'watch' | 'delete'; readonly id: string }
   /** Without a name, an application that was found gets its usual one back. */
   | { readonly do: 'rename'; readonly id: string; readonly name?: string }
   | { readonly do: 'mark-essential'; readonly id: string; readonly isEssential: boolean }
@@ -39,8 +40,6 @@ type ChoiceResult = Result<{ record: ApplicationRecord; clause: string }, CodedF
 
 const CONFIGURED = failure('configured', 'This is set under `applications` in the configuration. Change it there.')
 const NOT_WATCHED = failure('not-applicable', 'This application is not watched yet. Choose "Let it ring" first.')
-/** Marking an application as essential confirms it, so that mark ends with the confirmation. */
-const ONLY_WARNS = { origin: 'found', isEssential: false, isRingDeclined: true } as const
 
 export function applyChoice(guest: GuestApplications, choice: ApplicationChoice): ChoiceResult {
   if (choice.do === 'add') return addApplication(guest, choice)
@@ -51,11 +50,9 @@ export function applyChoice(guest: GuestApplications, choice: ApplicationChoice)
   }
   const application = [...listAsChosen(guest), ...listLearning(guest)].find(({ id }) => id === choice.id)
   if (application === undefined) return failure('not-found', 'The guest has no such application.')
-  const confirmed: Application =
-    application.origin === 'found' ? { ...application, origin: 'confirmed', avoidsLogin: undefined } : application
   switch (choice.do) {
     case 'confirm':
-      return confirm(guest, confirmed)
+      return confirm(guest, application)
     case 'unconfirm':
       return undoConfirmation(guest, application)
     case 'rename':
@@ -64,37 +61,47 @@ export function applyChoice(guest: GuestApplications, choice: ApplicationChoice)
       return deleteApplication(guest, application)
     case 'stop-watching':
       return store(guest, { ...application, isIgnored: true }, 'stopped watching')
+    case 'watch':
+      return watch(guest, application, 'resumed watching')
     case 'set-down-after':
       return setDownAfter(guest, application, choice.downAfterMs)
     case 'mark-essential': {
       const { isEssential } = choice
       return store(
         guest,
-        { ...confirmed, isEssential },
+        { ...application, isEssential },
         isEssential ? 'set the mark "essential" on' : 'removed the mark "essential" from',
       )
     }
   }
 }
 
+/** Another application may be on the port of one that was not watched, so its title is read again. */
+function watch(guest: GuestApplications, application: Application, verb: string): ChoiceResult {
+  const { record } = guest
+  const staleTitlePorts = application.isIgnored
+    ? [...new Set(record.staleTitlePorts).add(application.port)]
+    : record.staleTitlePorts
+  return store({ ...guest, record: { ...record, staleTitlePorts } }, { ...application, isIgnored: false }, verb)
+}
+
 function confirm(guest: GuestApplications, application: Application): ChoiceResult {
-  const titleNames = application.isIgnored ? forgetTitle(guest.record, application) : guest.record.titleNames
-  const record = { ...guest.record, titleNames }
-  return store({ ...guest, record }, { ...application, isIgnored: false }, 'turned on ringing for')
+  const changes = ringsIfWatched(application) ? {} : ({ choice: 'ring', avoidsLogin: undefined } as const)
+  return watch(guest, { ...application, ...changes }, 'turned on ringing for')
 }
 
 function setDownAfter(guest: GuestApplications, application: Application, downAfterMs?: number): ChoiceResult {
   if (guest.policy.downAfterMs !== undefined) return CONFIGURED
   const verb = `allowed ${formatDurationText(downAfterMs ?? DOWN_AFTER_MS)} of downtime for`
-  // A DNS without a time of its own would have that of the other applications.
-  const usualMs = application.protocol === 'dns' ? DOWN_AFTER_MS : undefined
-  return store(guest, { ...application, downAfterMs: downAfterMs ?? usualMs }, verb)
+  return store(guest, { ...application, downAfterMs }, verb)
 }
 
 function addApplication(guest: GuestApplications, choice: Extract<ApplicationChoice, { do: 'add' }>): ChoiceResult {
   const reason = explainForbiddenPort(choice)
   if (reason !== undefined) return failure('forbidden-port', `The watchdog does not probe this, because ${reason}.`)
-  return store(guest, toApplication(choice), 'added')
+  const added = toApplication(choice)
+  const present = guest.record.applications.find(({ id }) => id === added.id)
+  return store(guest, { ...added, replaced: present?.origin === 'found' ? present : present?.replaced }, 'added')
 }
 
 function undoConfirmation(guest: GuestApplications, application: Application): ChoiceResult {
@@ -102,7 +109,7 @@ function undoConfirmation(guest: GuestApplications, application: Application): C
   if (application.origin === 'added')
     return failure('not-applicable', 'An application that you have added always rings.')
   if (!isListed(guest, application)) return NOT_WATCHED
-  const result = store(guest, { ...application, ...ONLY_WARNS, avoidsLogin: undefined }, 'chose only a warning for')
+  const result = store(guest, { ...application, choice: 'warn', avoidsLogin: undefined }, 'chose only a warning for')
   if (result.ok && !isListed({ ...guest, record: result.record }, application))
     return failure('not-applicable', 'It is watched only because you let it ring. Choose "Stop watching" instead.')
   return result
@@ -123,15 +130,15 @@ function deleteApplication({ record, now }: GuestApplications, application: Appl
   if (application.origin === 'configured') return CONFIGURED
   if (application.origin !== 'added')
     return failure('not-applicable', 'This application would be found again. Choose "Stop watching" instead.')
-  const applications = record.applications.filter(({ id }) => id !== application.id)
+  const { replaced } = application
+  const applications = record.applications.flatMap((each) => (each.id === application.id ? (replaced ?? []) : each))
   const down = record.down.filter(({ id }) => id !== application.id)
   const absences = record.absences?.filter(({ id }) => id !== application.id)
   const stalls = record.stalls?.filter(({ id }) => id !== application.id)
-  const { [application.id]: _, ...logins } = record.logins ?? {}
-  const titleNames = forgetTitle(record, application)
+  const learned = replaced === undefined ? forgetPort(record, application) : {}
   return {
     ok: true,
-    record: { ...record, applications, down, absences, stalls, logins, titleNames, chosenMs: now.wallMs },
+    record: { ...record, ...learned, applications, down, absences, stalls, chosenMs: now.wallMs },
     clause: `deleted ${formatTitle(record, application)} from`,
   }
 }
@@ -139,10 +146,11 @@ function deleteApplication({ record, now }: GuestApplications, application: Appl
 const formatTitle = (record: ApplicationRecord, application: Application) =>
   formatApplication(withName(record, application))
 
-/** Another application may be on this port when it is watched again. */
-function forgetTitle({ titleNames }: ApplicationRecord, { port }: Application): ApplicationRecord['titleNames'] {
-  const { [port]: _, ...others } = titleNames ?? {}
-  return titleNames && others
+/** Another application may be on this port when it is found or added again. */
+function forgetPort(record: ApplicationRecord, { id, port }: Application): Partial<ApplicationRecord> {
+  const { [id]: _login, ...logins } = record.logins ?? {}
+  const { [port]: _name, ...titleNames } = record.titleNames ?? {}
+  return { logins, titleNames }
 }
 
 const isListed = (guest: GuestApplications, { id }: Application) => listAsChosen(guest).some((each) => each.id === id)
@@ -155,10 +163,13 @@ export function applyAnswers(
   let { record } = guest
   for (const { id, rings } of answers) {
     const application = listAsChosen(guest).find((each) => each.id === id)
-    if (application?.origin !== 'found' && application?.origin !== 'confirmed')
+    if (application?.origin !== 'found')
       return failure('not-found', `The watchdog has found no application ${id} in it. List the applications again.`)
-    const choice = rings ? ({ origin: 'confirmed' } as const) : ONLY_WARNS
-    const answered = { ...application, ...choice, avoidsLogin: avoidsLogin(application) }
+    const answered: Application = {
+      ...application,
+      choice: rings ? 'ring' : 'warn',
+      avoidsLogin: avoidsLogin(application),
+    }
     const applications = record.applications.map((each) => (each.id === id ? answered : each))
     const stalls = record.stalls?.filter((each) => rings || each.id !== id)
     record = { ...record, applications, stalls, chosenMs: guest.now.wallMs }
@@ -176,8 +187,7 @@ function store({ policy, record, now }: GuestApplications, application: Applicat
     )
   const down = record.down.filter(({ id }) => id !== application.id || !application.isIgnored)
   const absences = record.absences?.filter(({ id }) => id !== application.id || !application.isIgnored)
-  const isConfirmed = application.origin !== 'found' && !application.isIgnored
-  const stalls = record.stalls?.filter(({ id }) => id !== application.id || isConfirmed)
+  const stalls = record.stalls?.filter(({ id }) => id !== application.id || isLetRing(application))
   return {
     ok: true,
     record: { ...record, absences, stalls, applications: [...others, application], down, chosenMs: now.wallMs },

@@ -70,8 +70,8 @@ function findGuestExcuse(guest: GuestModel, { model, state, assess }: Surroundin
   if (!running)
     return { code: assess(guest).cause === 'person' ? 'shut-down' : 'stopped', sentence: 'The guest is stopped.' }
   if (frozen === 'suspended') return { code: 'frozen', sentence: 'The guest is asleep.' }
-  if (frozen !== undefined || isReportedHung(state.alerts, `${model.cluster}/${id}`))
-    return { code: 'frozen', sentence: 'The guest is paused or hung.' }
+  if (frozen !== undefined) return { code: 'frozen', sentence: 'The guest is paused.' }
+  if (isReportedHung(state.alerts, `${model.cluster}/${id}`)) return { code: 'hung', sentence: 'The guest is hung.' }
   if (isLockInUse(guest, model)) return { code: 'locked', sentence: `The guest is locked (${lock}).` }
   // A console can stay open for days, and the backup of other guests can take all night.
   const task =

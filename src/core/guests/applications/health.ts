@@ -1,3 +1,4 @@
+import { isLetRing } from '../../assessment/ringing.ts'
 import { STATUS_EXPIRY_S } from '../../cluster/node-times.ts'
 import type { Hold } from '../../codes.ts'
 import {
@@ -44,9 +45,9 @@ export function listWatched(guest: GuestApplications): Application[] {
   return listApplications(guest).filter(({ isIgnored }) => !isIgnored)
 }
 
-/** Lists the watched applications that the owner has confirmed, added or configured. */
+/** Lists the watched applications that the owner has let ring, added or configured. */
 export function listConfirmed(guest: GuestApplications): Application[] {
-  return listWatched(guest).filter(({ origin }) => origin !== 'found')
+  return listApplications(guest).filter(isLetRing)
 }
 
 /** Lists the common applications whose ports are neither stored nor configured. */

@@ -1,3 +1,4 @@
+import { isLetRing } from '../../assessment/ringing.ts'
 import { isSilenced } from '../../cluster/guest-state.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
 import type {
@@ -101,7 +102,7 @@ function observe(
 /** The failure of a guest is an outage of its applications, although they are not probed and raise no alert. */
 function findGuestFailure(
   { guest, now }: WatchedGuest,
-  { origin }: Application,
+  application: Application,
   periods: Periods,
   surroundings: Surroundings,
 ): Observed | undefined {
@@ -115,7 +116,7 @@ function findGuestFailure(
     condition === 'node-down' && stop === undefined && !facts.nodesExpectedDown?.includes(guest.node)
   if ((cause === 'failure' && condition !== 'booting' && condition !== 'stuck') || hasNodeFailed) return outage
   // A crash looks like `poweroff` from inside, so it counts only for a guest that is meant to run.
-  const isUnexplained = stop?.cause === 'ha' || (stop?.cause === 'unknown' && (onboot || origin !== 'found'))
+  const isUnexplained = stop?.cause === 'ha' || (stop?.cause === 'unknown' && (onboot || isLetRing(application)))
   if (isUnexplained && periods.length > 0) return { ...outage, delayMs: UNEXPLAINED_STOP_MS }
   if (failedS === undefined) return undefined
   const ageMs = (getNodeTimes(model, guest.node).nowS - failedS) * 1000

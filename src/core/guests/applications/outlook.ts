@@ -1,5 +1,5 @@
 import type { AlertNames } from '../../alert-catalog/names.ts'
-import { isWorthRinging } from '../../assessment/assess.ts'
+import { readChoice } from '../../assessment/ringing.ts'
 import type { Hold } from '../../codes.ts'
 import type {
   ApplicationReport,
@@ -56,10 +56,23 @@ export function predictFailure(
 ): FailureOutlook {
   const silence = explainSilence(report, application)
   if (silence !== undefined) return { label: 'Silent', sentence: silence, rings: false }
-  if (restart === undefined) return describeAlert(isWorthRinging(report, application), isDelivered)
+  const outlook = predictResponse(report, application, restart, isDelivered)
+  if (report.excuse?.code !== 'hung') return outlook
+  return { ...outlook, sentence: `${outlook.sentence} While the guest is hung, you are told about the guest instead.` }
+}
+
+/** Predicts what follows once an application is down, whether or not it is being probed now. */
+export function predictResponse(
+  report: ApplicationReport,
+  application: ApplicationStatus,
+  restart: RestartOutlook | undefined,
+  isDelivered: (name: ApplicationAlertName) => boolean,
+): FailureOutlook {
+  const ringsNow = readChoice(application, report) === 'ring'
+  if (restart === undefined) return describeAlert(ringsNow, isDelivered)
   const { needsOthers } = restart
   const hold = restart.hold ?? (isDelivered('PveApplicationRestart') ? undefined : UNANNOUNCED)
-  const ringsAfterRestart = isWorthRinging({ restart: { stage: 'failed' } }, application)
+  const ringsAfterRestart = readChoice(application, { restart: { stage: 'failed' } }) === 'ring'
   if (hold === undefined && !needsOthers) {
     if (!ringsAfterRestart && isDelivered('PveApplicationMissing')) {
       const sentence = 'A failure restarts the guest, and gives a warning if that does not help.'
@@ -70,7 +83,7 @@ export function predictFailure(
     return { label: rings ? 'Restarts guest, then rings' : 'Restarts guest', sentence, rings }
   }
   const wouldRestartFail = !needsOthers && (hold === UNANNOUNCED || hold?.code === 'daily-budget')
-  const alert = describeAlert(wouldRestartFail ? ringsAfterRestart : isWorthRinging(report, application), isDelivered)
+  const alert = describeAlert(wouldRestartFail ? ringsAfterRestart : ringsNow, isDelivered)
   const [label, sentence] =
     hold === undefined
       ? ['restarts if all fail', 'The guest is restarted if all its applications are down.']
@@ -84,7 +97,7 @@ export function predictFailure(
 function explainSilence({ excuse, notWatched }: ApplicationReport, { state, isUnchecked }: ApplicationStatus) {
   if (state === 'ignored') return 'You have stopped watching it.'
   if (state === 'learning') return 'It is watched once it has responded for an hour, or you let it ring.'
-  if (state === 'down' || state === 'failing') return undefined
+  if (state === 'down' || state === 'failing' || excuse?.code === 'hung') return undefined
   return (excuse ?? notWatched)?.sentence ?? (isUnchecked ? 'It cannot be probed now.' : undefined)
 }
 

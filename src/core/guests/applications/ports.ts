@@ -73,9 +73,14 @@ export const COMMON_APPLICATIONS: readonly Application[] = [
       path,
       name,
       origin: 'found',
+      choice: 'undecided',
     }),
   ),
-  { ...toApplication({ protocol: 'dns', port: DNS_PORT, path: '/', name: 'DNS' }), origin: 'found' },
+  {
+    ...toApplication({ protocol: 'dns', port: DNS_PORT, path: '/', name: 'DNS' }),
+    origin: 'found',
+    choice: 'undecided',
+  },
 ]
 
 /** A check at the guest's own address, as the owner writes it. */
@@ -84,7 +89,7 @@ export type PortCheck = Omit<ApplicationEndpoint, 'host'>
 /** Returns the application that the owner adds with this check. */
 export function toApplication({ protocol, port, path, name }: PortCheck & { readonly name?: string }): Application {
   const endpoint = { protocol, port, path }
-  return { ...endpoint, id: getApplicationId(endpoint), name, origin: 'added' }
+  return { ...endpoint, id: getApplicationId(endpoint), name, origin: 'added', choice: 'ring' }
 }
 
 /** A TCP port and the UDP port with its number have nothing in common. */

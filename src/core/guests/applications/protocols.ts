@@ -1,3 +1,4 @@
+import { ringsIfWatched } from '../../assessment/ringing.ts'
 import {
   type Application,
   type ApplicationProtocol,
@@ -22,7 +23,7 @@ export function chooseProtocol({ logins }: ApplicationRecord, application: Appli
   return login === 'counted' || (login === 'asked' && avoidsLogin(application)) ? 'tcp' : application.protocol
 }
 
-export const avoidsLogin = (application: Application) => application.avoidsLogin ?? application.origin === 'found'
+export const avoidsLogin = (application: Application) => application.avoidsLogin ?? !ringsIfWatched(application)
 
 /** Records that an application has replied with 401. */
 export function recordLogin(
@@ -63,7 +64,7 @@ export function isRedirectToDeadPort(guest: GuestApplications, application: Appl
   return target !== undefined && findDown(guest, target.id) !== undefined
 }
 
-const isProtocolGuessed = ({ origin }: Application) => origin === 'found' || origin === 'confirmed'
+const isProtocolGuessed = ({ origin }: Application) => origin === 'found'
 
 /** Returns the other protocol, if the reply of an open port suggests that it was probed with the wrong one. */
 export function findProtocolToTry(

@@ -26,14 +26,14 @@ function upgrade(collection: string, row: object) {
 
 test.each(listReleasedStates())('the rows of %s/%s keep no old field, and convert only once', (folder, moment) => {
   for (const { collection, value } of convertSample(folder, moment)) {
-    expect(JSON.stringify(value)).not.toMatch(/"(?:isDns|isProof|occasion|recordsProvenOutlets)":/)
+    expect(JSON.stringify(value)).not.toMatch(/"(?:isDns|isRingDeclined|isProof|occasion|recordsProvenOutlets)":/)
     expect(upgradeRow(collection, value)).toEqual(value)
   }
 })
 
 test('a DNS check of 0.10.0 gets the protocol dns, and keeps its ID and the owner’s choices', () => {
   const rows = listRows('schema-4-abb7c6a', 'problems', 'guestApplications')
-  const dns = { protocol: 'dns', port: 53, id: '53/udp', origin: 'confirmed', isEssential: true }
+  const dns = { protocol: 'dns', port: 53, id: '53/udp', origin: 'found', choice: 'ring', isEssential: true }
   expect(rows.flatMap(({ applications }) => applications)).toContainEqual(expect.objectContaining(dns))
 })
 
@@ -53,7 +53,29 @@ test.each([
 ])('a Plex that was %s at / is probed at %s', (origin, path, logins) => {
   const plex = { id: '32400', protocol: 'http', port: 32400, path: '/', name: 'Films', origin }
   const row = { applications: [plex], logins: { 80: 'asked', 32400: 'asked' } }
-  expect(upgrade('guestApplications', row)).toEqual({ applications: [{ ...plex, path }], logins })
+  const applications = [{ ...plex, path, origin: expect.any(String), choice: 'ring' }]
+  expect(upgrade('guestApplications', row)).toEqual({ applications, logins })
+})
+
+test.each([
+  [{ origin: 'found' }, { origin: 'found', choice: 'undecided' }],
+  [
+    { origin: 'found', isRingDeclined: true },
+    { origin: 'found', choice: 'warn' },
+  ],
+  [
+    { origin: 'confirmed', isRingDeclined: true },
+    { origin: 'found', choice: 'ring' },
+  ],
+  [
+    { origin: 'confirmed', isIgnored: true },
+    { origin: 'found', choice: 'ring', isIgnored: true },
+  ],
+  [{ origin: 'added' }, { origin: 'added', choice: 'ring' }],
+])('an application that was stored with %j gets %j', (old, expected) => {
+  const web = { id: '80', protocol: 'http' }
+  const { applications } = upgrade('guestApplications', { applications: [{ ...web, ...old }] })
+  expect(applications).toEqual([{ ...web, ...expected }])
 })
 
 test.each([

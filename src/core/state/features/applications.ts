@@ -5,8 +5,12 @@ import { DAY_MS, type Instant, MINUTE_MS } from '../../time.ts'
 export const APPLICATION_PROTOCOLS = ['http', 'https', 'tcp', 'dns'] as const
 export type ApplicationProtocol = (typeof APPLICATION_PROTOCOLS)[number]
 
-/** `found` by the watchdog, `confirmed` or `added` on the guest's screen, or `configured` in the file. */
-export const APPLICATION_ORIGINS = ['found', 'confirmed', 'added', 'configured'] as const
+/** `found` by the watchdog, `added` on the guest's screen, or `configured` in the file. */
+export const APPLICATION_ORIGINS = ['found', 'added', 'configured'] as const
+
+/** What the owner wants of a failure. An application that was added or configured always has `ring`. */
+export const RING_CHOICES = ['undecided', 'ring', 'warn'] as const
+export type RingChoice = (typeof RING_CHOICES)[number]
 
 /** A path goes into a request line, so it may have only visible ASCII characters. */
 export const APPLICATION_PATH = {
@@ -35,18 +39,24 @@ export type Application = ApplicationEndpoint & {
   readonly id: string
   readonly name?: string
   readonly origin: (typeof APPLICATION_ORIGINS)[number]
+  /** Only `readChoice` says what follows from it. It is kept while the application is not watched. */
+  readonly choice: RingChoice
   /** Set for a configured check that names no protocol. */
   readonly hasDefaultProtocol?: boolean
   /** Set if its failure alone justifies a restart of the guest. */
   readonly isEssential?: boolean
   /** Set if the owner has stopped watching it. It is kept, so that it is not found again. */
   readonly isIgnored?: boolean
-  /** Set if the owner has chosen that it only warns. It matters only while the origin is `found`. */
-  readonly isRingDeclined?: boolean
-  /** Whether a 401 limits its probe to the port. A choice in bulk stores this, and otherwise the origin decides. */
+  /** Whether a 401 limits its probe to the port. An answer in bulk stores this, and otherwise it does unless it rings. */
   readonly avoidsLogin?: boolean
   /** How long the owner allows it to be off. */
   readonly downAfterMs?: number
+  /** The found application whose place this added one has taken. It returns if this one is deleted. */
+  readonly replaced?: Application
+  /** Set from a migration until `finishDns` has completed it. */
+  readonly awaitsConfiguration?: boolean
+  /** Set if a migration has ended its ring, until that has been reported. */
+  readonly hasLostRing?: boolean
 }
 
 /** What the configuration says about the applications of one guest. */
@@ -176,6 +186,8 @@ export type ApplicationRecord = {
   readonly protocols?: Readonly<Record<string, ApplicationProtocol>>
   /** The names in the titles of the start pages that have been read, by port. A name is empty if the page gave none. */
   readonly titleNames?: Readonly<Record<number, string>>
+  /** The ports that are watched again, and keep their names until their start pages have been read once more. */
+  readonly staleTitlePorts?: readonly number[]
   /** The open ports that are not watched, and spoke neither HTTP nor TLS in their latest scans, by ID. */
   readonly mutePorts?: Readonly<Record<string, { readonly scans: number; readonly scannedAt: Instant }>>
   readonly absences?: readonly ApplicationAbsence[]

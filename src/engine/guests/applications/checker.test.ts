@@ -14,7 +14,7 @@ const OK = { ...MUTE, outcome: 'answered', httpStatus: 200 }
 
 /** Returns a VM with a confirmed application that has just answered. `reply` is that of its port. */
 async function open(fields = {}, checks = []) {
-  const application = { ...JELLYFIN, origin: 'confirmed', ...fields }
+  const application = { ...JELLYFIN, choice: 'ring', ...fields }
   const guest = {
     id: 'qemu/100',
     vmid: 100,
@@ -87,7 +87,7 @@ async function open(fields = {}, checks = []) {
 
 test('port 7777 is not scanned, but an application that was found there stays watched', async () => {
   expect((await open()).countProbes(7777)).toBe(0)
-  const site = await open({ id: '7777', port: 7777, origin: 'found' })
+  const site = await open({ id: '7777', port: 7777, choice: 'undecided' })
   expect((await site.pass(1)).state).toBe('up')
 })
 
@@ -160,7 +160,7 @@ test.each([
   [{}, {}, 8, 'down'],
   [{ downAfterMs: 2 * HOUR_MS }, {}, 119, 'failing'],
   [{ downAfterMs: 2 * HOUR_MS }, {}, 122, 'down'],
-  [{ origin: 'found' }, {}, 20, 'unknown'],
+  [{ choice: 'undecided' }, {}, 20, 'unknown'],
   [{}, { onboot: false }, 20, 'unknown'],
   [{}, { tags: ['no-alert'] }, 20, 'unknown'],
   [{}, { frozen: 'paused' }, 20, 'unknown'],

@@ -134,7 +134,10 @@ export class ApplicationChecker {
     const { record, observations, now } = this.#tracker.get(guest)
     if (title === undefined)
       return this.#tracker.observe(guest, { titlesTriedAt: { ...observations.titlesTriedAt, [target.port]: now } })
-    this.#tracker.update(guest, { titleNames: { ...record.titleNames, [target.port]: findNameInTitle(title) ?? '' } })
+    this.#tracker.update(guest, {
+      titleNames: { ...record.titleNames, [target.port]: findNameInTitle(title) ?? '' },
+      staleTitlePorts: record.staleTitlePorts?.filter((port) => port !== target.port),
+    })
   }
 
   #listGuests({ model }: Surroundings): WatchedGuest[] {

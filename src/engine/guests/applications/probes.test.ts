@@ -143,17 +143,17 @@ test('a found application gets no request after its first 401, until the owner c
 
 test('a confirmed application gets no request after a 401 that names Transmission', async () => {
   const { target, requests } = await serve((socket) => socket.end('HTTP/1.1 401 No\r\nServer: Transmission\r\n\r\n'))
-  await watchOnLoopback({ ...target, origin: 'confirmed' }).check(3)
+  await watchOnLoopback({ ...target, choice: 'ring' }).check(3)
   expect(requests).toHaveLength(1)
 })
 
 test.each([
-  ['confirmed', 'https'],
+  ['found', 'https'],
   ['added', 'http'],
 ])('a TLS port that was %s with plain HTTP keeps its choices, and is probed with %s', async (origin, protocol) => {
   const { target } = await serve(respondWith(200), 'https')
-  const { check } = watchOnLoopback({ port: target.port, origin, isEssential: true })
-  expect(await check(2)).toMatchObject({ id: 'app', origin, isEssential: true, protocol })
+  const { check } = watchOnLoopback({ port: target.port, origin, choice: 'ring', isEssential: true })
+  expect(await check(2)).toMatchObject({ id: 'app', origin, choice: 'ring', isEssential: true, protocol })
 })
 
 const tlsAlert = (description: number) => Buffer.from([21, 3, 3, 0, 2, 2, description])
@@ -184,7 +184,7 @@ test('a port that stays silent and a 504 are timeouts, but a closed connection a
 
 test('a confirmed application whose TLS was turned off is probed with plain HTTP', async () => {
   const { target } = await serve(respondWith(200))
-  const { check } = watchOnLoopback({ port: target.port, protocol: 'https', origin: 'confirmed' })
+  const { check } = watchOnLoopback({ port: target.port, protocol: 'https', choice: 'ring' })
   expect(await check(1)).toMatchObject({ state: 'up', protocol: 'http' })
 })
 

@@ -5,6 +5,7 @@ import { isLeaderRecording } from '../../../app/proxmox/application-inputs.ts'
 import { recordReplies, updateRecord } from '../../../core/guests/applications/health.ts'
 import { sumByDay } from '../../../core/guests/applications/periods.ts'
 import { findHang } from '../../../core/guests/hang-report.ts'
+import { upgradeRow } from '../../../core/migration/rows/upgrade.ts'
 import { addMs, DAY_MS, HOUR_MS, MINUTE_MS } from '../../../core/time.ts'
 import { computeAvailability } from '../../../http/views/availability.ts'
 import { ApplicationTracker, answerApplications } from './tracker.ts'
@@ -47,7 +48,12 @@ function open(fields = {}) {
     },
   }
   const getState = () => ({ record: { resets: [] }, observations: {} })
-  const tracker = new ApplicationTracker(deps, { keyOf: (id) => id, getState, report() {} })
+  const events = []
+  const tracker = new ApplicationTracker(deps, {
+    keyOf: (id) => id,
+    getState,
+    report: (_, event) => events.push(event),
+  })
   function runRound(outcome) {
     const observations = recordReplies(tracker.get(guest), new Map([['8096', { outcome }]]))
     tracker.observe(guest, { ...observations, network: { at: site.now } })
@@ -68,7 +74,7 @@ function open(fields = {}) {
   }
   const stepClock = (days) => (site.now = { ...site.now, wallMs: site.now.wallMs + days * DAY_MS })
   pass(1)
-  return Object.assign(site, { state, guest, model, policy, tracker, pass, bars, stepClock })
+  return Object.assign(site, { state, guest, model, policy, tracker, events, pass, bars, stepClock })
 }
 
 test('an idle day with a backup of three hours is green and costs no write', () => {
@@ -184,4 +190,19 @@ test.for([
   const site = open()
   prepare(site)
   expect(site.tracker.firstScan.getProgress()).toBeUndefined()
+})
+
+test.each([
+  [80, 'ring', []],
+  [8096, 'undecided', ['dns-ring-ended']],
+])('a migrated DNS beside a configured port %i is %s at once, is stored, and reports %j', (port, choice, codes) => {
+  const { state, guest, policy, tracker, events, pass } = open()
+  const dns = { id: '53/udp', protocol: 'dns', port: 53, path: '/', origin: 'found' }
+  const checks = [{ ...JELLYFIN, id: `${port}`, port, origin: 'configured', choice: 'ring' }]
+  policy.guests.set(guest.vmid, { discovers: true, checks })
+  state.guestApplications[guest.id] = upgradeRow('guestApplications', { ...GUEST.record, applications: [dns] })
+  expect(tracker.describe(guest).applications[0]).toMatchObject({ id: dns.id, choice })
+  pass(1)
+  expect(state.guestApplications[guest.id].applications[0]).toEqual({ ...dns, choice })
+  expect(events.map(({ code }) => code)).toEqual(codes)
 })

@@ -13,6 +13,7 @@ import {
 import { measureUptimeMs, type Surroundings } from '../../../core/guests/applications/excuses.ts'
 import { listWatched } from '../../../core/guests/applications/health.ts'
 import { followHistory } from '../../../core/guests/applications/history.ts'
+import { finishRecord, listLostRings } from '../../../core/guests/applications/migrated.ts'
 import { predictRestart } from '../../../core/guests/applications/outlook.ts'
 import { endHistory, isInterrupted, type Span } from '../../../core/guests/applications/periods.ts'
 import { buildApplicationReport } from '../../../core/guests/applications/report.ts'
@@ -105,9 +106,9 @@ export class ApplicationTracker implements ApplicationFacts {
     return [...new Set([...stored, ...this.#unsaved.keys(), ...this.#uncheckedIds])]
   }
 
-  describe(guest: GuestModel): ApplicationReport {
+  describe(guest: GuestModel, assumed?: ApplicationChoice): ApplicationReport {
     const { state, watch, applications, gate } = this.#deps
-    const watched = this.get(guest)
+    const watched = this.#assume(guest, assumed)
     const { record, now } = watched
     const watchedMs = this.#getWatchedMs()
     const history = isInterrupted(watchedMs, now.wallMs) ? endHistory(record.history, watchedMs) : record.history
@@ -123,14 +124,22 @@ export class ApplicationTracker implements ApplicationFacts {
   get(guest: GuestModel, now = this.#deps.clock.now()): WatchedGuest {
     const { id, vmid } = guest
     const { discovers, guests } = this.#deps.applications.policy()
+    const policy = guests.get(vmid) ?? { discovers, checks: [] }
     return {
       guest,
-      policy: guests.get(vmid) ?? { discovers, checks: [] },
-      record: this.#getRecord(id),
+      policy,
+      record: finishRecord(this.#getRecord(id), policy),
       observations: this.#observations.get(id) ?? NO_OBSERVATIONS,
       uptimeMs: measureUptimeMs(guest, this.#vms.getState(id), now),
       now,
     }
+  }
+
+  /** Returns a guest as it would be after a choice. A choice that would be refused changes nothing. */
+  #assume(guest: GuestModel, choice: ApplicationChoice | undefined): WatchedGuest {
+    const watched = this.get(guest)
+    const result = choice && applyChoice(watched, choice)
+    return result?.ok ? { ...watched, record: result.record } : watched
   }
 
   getSurroundings(): Surroundings {
@@ -152,10 +161,10 @@ export class ApplicationTracker implements ApplicationFacts {
     return { ...surroundings, failedGuests: listFailedGuests(guests, surroundings) }
   }
 
-  createRestartPredictor(): (guest: GuestModel) => ReadonlyMap<string, RestartOutlook> {
+  createRestartPredictor(): (guest: GuestModel, assumed?: ApplicationChoice) => ReadonlyMap<string, RestartOutlook> {
     let context: RestartContext | undefined
-    return (guest) => {
-      const watched = this.get(guest)
+    return (guest, assumed) => {
+      const watched = this.#assume(guest, assumed)
       if (!mayRestart(watched)) return new Map()
       context ??= this.createRestartContext(this.getSurroundings())
       const evidence = collectRestartEvidence(watched, context)
@@ -209,9 +218,18 @@ export class ApplicationTracker implements ApplicationFacts {
       const { history, pendingPeriods } = followHistory(watched, surroundings, this.#gap)
       this.observe(guest, { pendingPeriods })
       if (history !== watched.record.history) this.update(guest, { history })
+      this.#settleMigration(watched)
     }
     this.save()
     applications.marks?.markWatched(watch.cluster, now.wallMs)
+  }
+
+  /** Stores what the configuration has completed, and reports a ring that was lost. A crash in between repeats the report. */
+  #settleMigration({ guest, record }: WatchedGuest): void {
+    const { applications } = this.#getRecord(guest.id)
+    if (!applications.some(({ awaitsConfiguration, hasLostRing }) => awaitsConfiguration || hasLostRing)) return
+    for (const event of listLostRings(record, guest)) this.#vms.report(guest, event)
+    this.update(guest, { applications: record.applications.map(({ hasLostRing: _, ...application }) => application) })
   }
 
   /** Notes on a standby that the leader is watching, so that a takeover leaves no gap in the history. */

@@ -3,6 +3,7 @@ import { buildApplicationList } from '../../../../src/http/page/application-rows
 import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
 import { buildPreview } from '../../../../src/http/page/preview.ts'
 import { listApplicationViews } from '../../../../src/http/views/applications.ts'
+import { letDnsRing } from '../sites/dns-choice.ts'
 import { ADDRESS, ask, CHECKED, open } from './night.ts'
 import { DNS, openPihole, WEB } from './pihole.ts'
 
@@ -40,26 +41,15 @@ test('a TCP check of port 53 does not hide a name server that accepts connection
 })
 
 test.each([
-  ['its web page rings', [{ do: 'confirm', id: '8096' }], 'CRITICAL'],
-  ['its web page only warns', [], 'WARNING'],
-  ['its web page is not watched', [{ do: 'stop-watching', id: '8096' }], 'WARNING'],
+  ['only its web page rings', [{ do: 'confirm', id: '8096' }], 'WARNING'],
   ['the owner has chosen "Let it ring"', [{ do: 'confirm', id: DNS_ID }], 'CRITICAL'],
   [
-    'the owner has chosen "Only warn" beside a web page that rings',
+    'the owner has chosen "Only warn" and then "Let it ring"',
     [
-      { do: 'confirm', id: '8096' },
       { do: 'unconfirm', id: DNS_ID },
+      { do: 'confirm', id: DNS_ID },
     ],
-    'WARNING',
-  ],
-  [
-    'it was renamed while its web page still rang',
-    [
-      { do: 'confirm', id: '8096' },
-      { do: 'rename', id: DNS_ID, name: 'Unbound' },
-      { do: 'unconfirm', id: '8096' },
-    ],
-    'WARNING',
+    'CRITICAL',
   ],
 ])('if %s, a dead DNS is reported as %s', async (_, choices, level) => {
   const { wait, act, choose, levels } = await open({ discover: true }, { guest: PIHOLE })
@@ -108,20 +98,13 @@ test.each([
 test('an application that dies soon after the DNS of its guest rings too, if others still answer', async () => {
   const guests = [{ vmid: 103, checks: [{ port: 8096 }, { port: 2283 }] }]
   const applications = [...PIHOLE.applications, { port: 2283 }]
-  const { wait, act, levels } = await open({ discover: true, guests }, { guest: { applications } })
+  const { wait, act, choose, levels } = await open({ discover: true, guests }, { guest: { applications } })
+  choose({ do: 'confirm', id: DNS_ID })
   act('application-die', { port: DNS })
   await wait(10)
   act('application-die', { port: 2283 })
   await wait(10)
   expect(levels()).toEqual(['CRITICAL', 'CRITICAL'])
-})
-
-test('a DNS only warns if just one of the other applications rings', async () => {
-  const applications = [...PIHOLE.applications, { port: 2283 }]
-  const { wait, act, levels } = await open({ discover: true, guests: [CHECKED] }, { guest: { applications } })
-  act('application-die', { port: DNS })
-  await wait(10)
-  expect(levels()).toEqual(['WARNING'])
 })
 
 test('a DNS that only warns shares its problem with the watchdog’s own alert too', async () => {
@@ -132,16 +115,12 @@ test('a DNS that only warns shares its problem with the watchdog’s own alert t
   expect([night.phone.rings, (await listProblems(night)).length]).toEqual([[], 1])
 })
 
-test.each([
-  [false, []],
-  [true, ['CRITICAL']],
-])('a DNS may be off for as long as its web page, unless six minutes were chosen (%s)', async (isChosen, expected) => {
+test('a DNS does not share the time for which its web page may be off', async () => {
   const guests = [{ vmid: 103, checks: [{ port: 8096, downAfter: '1h' }] }]
-  const { wait, act, choose, levels } = await open({ discover: true, guests }, { guest: PIHOLE })
-  if (isChosen) choose({ do: 'set-down-after', id: DNS_ID })
+  const { wait, act, levels } = await open({ discover: true, guests }, { guest: PIHOLE })
   act('application-die')
-  await wait(20)
-  expect(levels()).toEqual(expected)
+  await wait(10)
+  expect(levels()).toEqual(['WARNING'])
 })
 
 test.each([
@@ -152,7 +131,9 @@ test.each([
   'a guest with the tags %j that loses port %i, and then %i after %i minutes, is cured in silence',
   async (tags, first, second, gap) => {
     const guests = [{ ...CHECKED, restart: true }]
-    const { wait, act, requests, levels } = await open({ discover: true, guests }, { guest: { ...PIHOLE, tags } })
+    const night = await open({ discover: true, guests }, { guest: { ...PIHOLE, tags } })
+    const { wait, act, requests, levels } = night
+    letDnsRing(night.site, night.guest.name)
     act('application-die', { port: first })
     await wait(gap)
     act('application-die', { port: second })

@@ -70,11 +70,12 @@ test('a path that may lead to another application does not get the name of the s
   expect(listTitles(night)).toEqual(['Gitea (port 3000/api/healthz)', 'port 3000/grafana/api/health'])
 })
 
-test('an application that is watched again is named anew', async () => {
+test('an application that is watched again keeps its name until it is named anew', async () => {
   const night = await open({ discover: true }, { guest: { applications: [GITEA] } })
   night.choose({ do: 'stop-watching', id: '3000' })
   night.guest.applications = [{ port: 3000, title: 'Grafana' }]
-  night.choose({ do: 'confirm', id: '3000' })
+  night.choose({ do: 'watch', id: '3000' })
+  expect(listTitles(night)).toEqual(['Gitea (port 3000)'])
   await night.wait(2)
   expect(listTitles(night)).toEqual(['Grafana (port 3000)'])
 })

@@ -1,8 +1,9 @@
 import { expect, test, vi } from 'vitest'
 import { answerApplications } from '../../../../src/engine/guests/applications/tracker.ts'
 import { buildApplicationList } from '../../../../src/http/page/application-rows.ts'
+import { buildPreview } from '../../../../src/http/page/preview.ts'
 import { deepTest } from '../../../support/sampling.ts'
-import { CHECKED, open } from './night.ts'
+import { ask, CHECKED, open } from './night.ts'
 
 async function listOutlooks(night): Promise<string[]> {
   const { guests } = await buildApplicationList(night.daemon())
@@ -86,3 +87,39 @@ test.each(['delete', 'stop-watching'])(
     expect(guestPosts().at(-1)).toContain('is no longer watched')
   },
 )
+
+test('the row of an application that rings is not silent while its VM hangs', async () => {
+  const night = await open({ guests: [CHECKED] })
+  await night.wait(12)
+  night.act('guest-hang')
+  await night.wait(15)
+  const { guests } = await ask(night, buildApplicationList)
+  expect(guests.flatMap(({ applications }) => applications)).toMatchObject([
+    { state: 'unknown', outlook: { label: 'Rings', sentence: expect.stringContaining('While the guest is hung') } },
+  ])
+})
+
+test('the dialog of each choice says what the row says afterwards', async () => {
+  const night = await open({ discover: true })
+  const id = '8096'
+  night.choose({ do: 'allow-restart', isAllowed: true })
+  night.choose({ do: 'stop-watching', id })
+  const sentences = new Set()
+  for (const choice of [
+    { do: 'watch', id },
+    { do: 'unconfirm', id },
+    { do: 'add', protocol: 'http', port: 8096, path: '/web' },
+    { do: 'mark-essential', id, isEssential: true },
+    { do: 'confirm', id },
+  ]) {
+    const action = { order: 'choose-application', cluster: 'main', guest: night.guest.id, choice }
+    const { will } = (await ask(night, (daemon) => buildPreview(daemon, action))).value
+    night.choose(choice)
+    const { guests } = await ask(night, buildApplicationList)
+    const rows = guests.flatMap(({ applications }) => applications)
+    const { sentence } = rows.find((row) => row.id === (choice.id ?? '8096/web')).outlook
+    expect(will.join(' ')).toContain(sentence)
+    sentences.add(sentence)
+  }
+  expect(sentences.size).toBeGreaterThanOrEqual(3)
+})

@@ -32,7 +32,7 @@ export const VMIDS = { nextcloud: 104, retired: 106, pihole: 111, photos: 130, p
 const APPLICATIONS: Readonly<Record<string, Partial<GuestSpec>>> = {
   webshop: { agent: true, addresses: ['192.0.2.140'], applications: [{ port: 443, protocol: 'https', status: 401 }] },
   postgres: { agent: true, addresses: ['192.0.2.141'], applications: [{ port: 80, status: 404, startMs: MINUTE_MS }] },
-  // The configuration lists only its web page, so its DNS rings without a choice.
+  // The configuration lists only its web page, and its owner lets its DNS ring once that has been found.
   pihole: {
     applications: [
       { port: 80, status: 403 },

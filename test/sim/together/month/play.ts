@@ -1,5 +1,6 @@
 import { CHECK_ALERTS } from '../../../../src/core/checks/catalog.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
+import { letDnsRing } from '../sites/dns-choice.ts'
 import { type Appointment, listAppointments, toSiteMs } from './calendar.ts'
 import type { Home } from './home.ts'
 import { Pace } from './pace.ts'
@@ -75,6 +76,7 @@ export async function playMonth(home: Home, lastDay: number): Promise<Mistakes> 
   const endMs = toSiteMs(lastDay + 1)
   site.observer = referee
   await pace.pass(FIRST_HOURS_MS)
+  letDnsRing(site, 'pihole')
   for (const appointment of listAppointments(site).filter(({ atMs }) => atMs < endMs)) {
     await pace.passUntil(appointment.atMs, LEAD_MS)
     if (site.time.nowMs > appointment.atMs) site.fault(`the calendar has an overlap at ${appointment.atMs} ms`)

@@ -4,6 +4,7 @@ import { MINUTE_MS, type Refusal, Site } from '../site.ts'
 import { buildLayout } from './build.ts'
 import { Chronicle } from './chronicle.ts'
 import { removeClockBatteries } from './clock-battery.ts'
+import { letDnsRing } from './dns-choice.ts'
 import { describeEpisode } from './episodes.ts'
 import { findException } from './exceptions.ts'
 import { Faults } from './faults.ts'
@@ -17,7 +18,7 @@ import { connectChannels, replaceMachine } from './outside.ts'
 import { Owner } from './owner.ts'
 import type { GuestRecord } from './promises/record.ts'
 import type { Story } from './story.ts'
-import { GATE_TIMEOUT_MINUTES, listStoragesOnMains, type SiteSpec } from './traits.ts'
+import { GATE_TIMEOUT_MINUTES, listStoragesOnMains, type SiteSpec, SUBJECT } from './traits.ts'
 import { runUpsmonOnEveryNode, startNut } from './upsmon.ts'
 import { watchGuests } from './watch.ts'
 
@@ -106,6 +107,7 @@ export async function playStory(
     })
     if (spec.timer !== undefined) void owner.fitTimers(spec.timer === 'fragile')
     await site.pass(DUSK_MS)
+    if (spec.subject === 'pihole') letDnsRing(site, SUBJECT)
     const warnings = [...owner.readWarnings(), ...audience.on('slack').map(({ text }) => text)]
     chronicle.isPredictedToStayOff = owner.isWarnedOfStayingOff()
 
