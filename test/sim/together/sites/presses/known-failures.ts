@@ -10,11 +10,6 @@ export type KnownPressFailure = {
 /** The faults that are still open. Remove each with its fix, because nothing fails if one no longer occurs. */
 export const KNOWN_PRESS_FAILURES: readonly KnownPressFailure[] = [
   {
-    title: 'a DNS begins or ceases to ring with another application of its guest',
-    kind: 'outlook not named',
-    about: ['Let it ring', 'Only warn', 'Mark as essential'],
-  },
-  {
     title: '"Stop watching" does not say that the last watched application alone now restarts the guest',
     kind: 'outlook not named',
     about: ['Stop watching', 'Watch again'],
@@ -28,11 +23,6 @@ export const KNOWN_PRESS_FAILURES: readonly KnownPressFailure[] = [
     title: 'the countdown to the last stage is too short while the stage before it still draws power',
     kind: 'time passed without action',
     about: ['stage during a shutdown'],
-  },
-  {
-    title: 'an application that only warned rings after "Watch again" or "Mark as not essential"',
-    kind: 'not restored by its undo',
-    about: ['Stop watching', 'Mark as essential'],
   },
 ]
 
