@@ -23,6 +23,7 @@ import {
 export { SUPERSEDED } from './applications.ts'
 export { START_MS } from './condition.ts'
 export { findExplainingTask } from './excuses.ts'
+export { isLetRing, readChoice, ringsIfWatched } from './ringing.ts'
 
 export type AssessedGuest = GuestAssessment & { readonly guest: GuestModel }
 

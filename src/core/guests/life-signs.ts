@@ -1,5 +1,5 @@
 import { toRecordKey } from '../alert-catalog/names.ts'
-import { isLetRing } from '../assessment/ringing.ts'
+import { isLetRing } from '../assessment/assess.ts'
 import type { GuestRun } from '../cluster/guest-runs.ts'
 import { indexGuestsById } from '../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'

@@ -1,5 +1,5 @@
 import type { ApplicationView, GuestApplicationsView } from '../../api/applications.ts'
-import { ringsIfWatched } from '../../core/assessment/ringing.ts'
+import { ringsIfWatched } from '../../core/assessment/assess.ts'
 import {
   type ApplicationCounts,
   buildGuestReports,

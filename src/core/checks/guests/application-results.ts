@@ -1,4 +1,4 @@
-import { readChoice } from '../../assessment/ringing.ts'
+import { readChoice } from '../../assessment/assess.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import type { Hold } from '../../codes.ts'
 import { formatCount, formatGuestName, stripFinalPeriod } from '../../format.ts'

@@ -1,7 +1,6 @@
 import type { CheckAlertName } from '../../alert-catalog/names.ts'
 import type { Present } from '../../alert-catalog/text.ts'
-import { assessGuest, explainDelay, listTroubledGuests } from '../../assessment/assess.ts'
-import { isLetRing } from '../../assessment/ringing.ts'
+import { assessGuest, explainDelay, isLetRing, listTroubledGuests } from '../../assessment/assess.ts'
 import type { ApplicationFailure } from '../../assessment/types.ts'
 import { adviseOnLocks, describeLeftoverLock } from '../../cluster/guest-locks.ts'
 import { indexGuestsById, isSilenced } from '../../cluster/guest-state.ts'

@@ -4,9 +4,9 @@ import {
   explainDelay,
   findExcuse,
   isExpectedToRun,
+  isLetRing,
   isWaived,
 } from '../../assessment/assess.ts'
-import { isLetRing } from '../../assessment/ringing.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import { describeStop, ranUntilLastReboot } from '../../cluster/guest-stops.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'

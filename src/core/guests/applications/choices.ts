@@ -1,4 +1,4 @@
-import { isLetRing, ringsIfWatched } from '../../assessment/ringing.ts'
+import { isLetRing, ringsIfWatched } from '../../assessment/assess.ts'
 import type { SubjectChange } from '../../cluster/identities.ts'
 import { formatDurationText } from '../../format.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'

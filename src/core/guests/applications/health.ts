@@ -1,4 +1,4 @@
-import { isLetRing } from '../../assessment/ringing.ts'
+import { isLetRing } from '../../assessment/assess.ts'
 import { STATUS_EXPIRY_S } from '../../cluster/node-times.ts'
 import type { Hold } from '../../codes.ts'
 import {

@@ -1,4 +1,4 @@
-import { isLetRing } from '../../assessment/ringing.ts'
+import { isLetRing } from '../../assessment/assess.ts'
 import { isSilenced } from '../../cluster/guest-state.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
 import type {

@@ -1,4 +1,4 @@
-import { ringsIfWatched } from '../../assessment/ringing.ts'
+import { ringsIfWatched } from '../../assessment/assess.ts'
 import type { Application, GuestApplications } from '../../state/features/applications.ts'
 import { withName } from './names.ts'
 import { isSamePort } from './ports.ts'

@@ -1,4 +1,4 @@
-import { readChoice } from '../../assessment/ringing.ts'
+import { readChoice } from '../../assessment/assess.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { formatGuestName } from '../../format.ts'
 import { finishDns } from '../../migration/name-servers.ts'

@@ -1,5 +1,5 @@
 import type { AlertNames } from '../../alert-catalog/names.ts'
-import { readChoice } from '../../assessment/ringing.ts'
+import { readChoice } from '../../assessment/assess.ts'
 import type { Hold } from '../../codes.ts'
 import type {
   ApplicationReport,

@@ -1,4 +1,4 @@
-import { ringsIfWatched } from '../../assessment/ringing.ts'
+import { ringsIfWatched } from '../../assessment/assess.ts'
 import {
   type Application,
   type ApplicationProtocol,

@@ -1,4 +1,4 @@
-import { isLetRing } from '../../assessment/ringing.ts'
+import { isLetRing } from '../../assessment/assess.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
 import { isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
