@@ -112,11 +112,14 @@ export function previewEndSilence(daemon: Daemon, silenceId: number): PreviewDet
   const found = daemon.alerting?.silences().find((silence) => silence.id === silenceId)
   if (found === undefined)
     return refusedPreview('unknown-silence', `Silence ${silenceId} does not exist or has expired.`)
-  const name = nameSilence(found, readSurroundings(daemon))
+  const surroundings = readSurroundings(daemon)
+  const name = nameSilence(found, surroundings)
   if (isIgnoreRule(found)) return { will: [`${name} will be reported again.`] }
   if (describeMutedGuest(daemon, found.matchers) !== undefined)
     return { will: [`Alerts about ${name} will be sent again, including those that are still firing.`] }
+  const silenced = surroundings.firing.filter(({ muted }) => muted?.by === 'silence' && muted.id === silenceId)
+  const reported = silenced.length === 0 ? 'what is still firing' : quoteAlerts(silenced, MAX_DIALOG_ALERTS)
   return {
-    will: [`The silence for ${name} (created by ${found.by}) will end. You will be notified of what is still firing.`],
+    will: [`The silence for ${name} (created by ${found.by}) will end. You will be notified of ${reported}.`],
   }
 }
