@@ -32,7 +32,7 @@ test.for(['7.4', '8.4', '9.2'] as const)(
     const { commands } = site
     site.system().module = 'blacklisted'
     expect(await commands.enable({ ...ORDER, inside: true })).toMatchObject({
-      value: { verdict: 'pending', pending: { device: { action: 'reset' }, ...saying('qm reboot 100 on pve1') } },
+      value: { verdict: 'pending', pending: { device: { action: 'reset' }, ...saying('`qm reboot 100` on pve1') } },
     })
     await restartVm(site)
     expect(await commands.status(ORDER)).toMatchObject({ value: { verdict: 'fed', pending: undefined } })

@@ -14,6 +14,7 @@ import { listPowerRisks } from '../../../src/core/ups/return-risks.ts'
 import type { WhatIfInput, WhatIfResult } from '../../../src/core/what-if/types.ts'
 import { assessHost, createAssessmentKeys, groupUnprotectedHosts } from '../../../src/core/what-if/unprotected-hosts.ts'
 import { predictHostFailure, sortWorstFirst } from '../../../src/core/what-if/what-if.ts'
+import { formatWords } from '../../../src/core/words.ts'
 import { withHostRisks } from '../../../src/http/views/risks.ts'
 import type { ClusterSpec, GuestSpec } from '../../../src/lab/world/index.ts'
 import type { CheckSource } from '../../../src/ports/check-source.ts'
@@ -498,7 +499,10 @@ describe('a guest that HA could not restart', () => {
     const site = siteWith([WEB, DB, { ...DB, vmid: 102, ha: 'stopped', running: false }])
     const sentence =
       'If pve2 fails, HA will not be able to restart db1 (101): its disk is on local-lvm and is not replicated.'
-    expect(alert.findProblems(contextOf(site))).toEqual([{ subject: 'qemu/101', sentence }])
+    const findings = alert.findProblems(contextOf(site))
+    expect(findings.map((each) => ({ ...each, sentence: formatWords(each.sentence) }))).toEqual([
+      { subject: 'qemu/101', sentence },
+    ])
     const audited = {
       cluster: 'main',
       nodes: [],
