@@ -519,7 +519,7 @@ export function buildSilenceMatchers(labels: Alert['labels']): string[] {
 
 export type SilenceRow = {
   readonly id: number
-  /** What is silenced or ignored. */
+  /** The name of the thing that is silenced or ignored. */
   readonly name: string
   readonly ends: ServerTimeMs
   /** Set only for an ignore rule. */

@@ -152,7 +152,7 @@ export type Extent = number | readonly string[]
 export type Naming = {
   /** The display name of the alert's guest, such as `web1 (100)`. */
   readonly guestTitle?: string
-  /** What the alert is about, such as an application, if that is not a whole guest. */
+  /** The name of the alert's subject, such as an application, if that is not a whole guest. */
   readonly partTitle?: string
   /** Set if a disk that was reported as nearly full has no space left now. */
   readonly isFull?: boolean

@@ -2,16 +2,16 @@ import { type Face, formatWords, joinWords, type Words, withoutMarks } from '../
 
 /** The description of an alert, in the parts that a message may leave out or reorder. */
 export type AlertText = {
-  /** What was found. */
+  /** The sentence that reports the fault. */
   readonly finding: Words
   /** The finding without what differs between guests, for a message that is about several. */
   readonly sharedFinding?: Words
   /** The technical part of the finding, which a long message leaves out. */
   readonly details?: Words
-  /** What the watchdog is doing about it now, or why it does nothing. A later look replaces this. */
+  /** These words say what the watchdog is doing now, or why it does nothing. A later look replaces them. */
   readonly present?: Words
   readonly remarks?: Words
-  /** What the owner can do. */
+  /** The steps that the owner can take. */
   readonly advice?: Words
   /** Set if the advice is given even while the owner is not needed. */
   readonly keepsAdvice?: boolean

@@ -130,7 +130,7 @@ export type Silence = {
   readonly problem?: SilencedProblem
 }
 
-/** What a silence on a problem covers. It holds no row IDs, because the instances of a pair share it. */
+/** The scope of a silence on a problem. It holds no row IDs, because the instances of a pair share it. */
 export type SilencedProblem = {
   readonly title: string
   readonly causeId: string

@@ -7,7 +7,7 @@ import { describeIgnoreRule, getRuleLabels } from './ignoring.ts'
 import { describeMatchingAlerts } from './muting.ts'
 import { parseMatcherList } from './routing.ts'
 
-/** What is known now, to give things their names. */
+/** The current alerts and clusters, which give things their names. */
 export type Surroundings = { readonly firing: readonly Incident[]; readonly clusters: readonly ClusterModel[] }
 
 type Target = Pick<Silence, 'matchers' | 'isIgnoreRule' | 'risk' | 'problem'>

@@ -89,7 +89,7 @@ function composeLines(outline: Outline, form: Form): Lines {
     ...[...listAdvice(outline, others), advice].filter((line) => !isSameWords(line, call)),
     actionLine,
   ]
-  // What is said about a failed host calls it "it", which after a list would seem to mean the last guest.
+  // The progress and the advice call a failed host "it", which after a list would seem to mean the last guest.
   const isAboutHost = isOutage(cause) && cause.host !== undefined
   const ordered = [first, ...further, seen, ...(isAboutHost ? [...ending, ...list] : [...list, ...ending])]
   const isLong = formatWords(joinWords(ordered)).length > MAX_UNCUT_CHARACTERS
