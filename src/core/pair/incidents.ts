@@ -51,10 +51,7 @@ export function raiseInheritedAlerts(state: State, openIncidents: readonly Incid
     .map(({ fired, record }) =>
       buildFiringUpdate(
         fired,
-        addRemark(
-          describeInherited(state, record, now),
-          'It began before this instance took over, so you may know of it already.',
-        ),
+        addRemark(describeInherited(state, record, now), 'Another instance may have reported it already.'),
       ),
     )
 }
