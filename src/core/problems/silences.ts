@@ -6,6 +6,7 @@ import { createIgnoreFilter } from '../alerts/routing/ignoring.ts'
 import { stripFinalPeriod } from '../format.ts'
 import { assignAlertToCause } from './grouping/causes.ts'
 import { isPrimaryAlert, isUrgentRole } from './grouping/members.ts'
+import { toSituation } from './grouping/situation.ts'
 import { listAlertHosts } from './grouping/subjects.ts'
 import type { Cause, ProblemContext, ProblemMember } from './grouping/types.ts'
 import { groupAlerts } from './list.ts'
@@ -24,6 +25,8 @@ export type ProblemSilencePlan = {
   readonly consequences: readonly Incident[]
   /** True if the problem has a cause that lasts, whose later consequences are covered too. */
   readonly hasConsequences: boolean
+  /** The keys of what the cause has taken down. It rings if it stays down afterwards, even if the cause has rung before. */
+  readonly takenDown: readonly string[]
 }
 
 /** These alerts report that a host has failed, or how its recovery goes. */
@@ -73,7 +76,8 @@ export function planProblemSilence(
     host,
     announcedGuests: subjects.filter(({ name }) => name === 'PveApplicationRestart').map(toGuestKey),
   }
-  return { problem, ...covered, hasConsequences }
+  const { down } = toSituation({ cause }, members, site.down.records, site.now.wallMs)
+  return { problem, ...covered, hasConsequences, takenDown: hasConsequences ? down.map(({ key }) => key) : [] }
 }
 
 /** `wasCovered` is true if this silence has muted the alert so far. */

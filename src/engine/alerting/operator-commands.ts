@@ -21,6 +21,7 @@ import { withCurrentTexts } from './descriptions.ts'
 import { reviewIncidentNotifications } from './grouping/notifications.ts'
 import { writeIncidentChange } from './intake/incidents.ts'
 import { MAX_EXAMINED_ALERTS, planSilence } from './intake/problem-silences.ts'
+import { forgetRings } from './problems/down-list.ts'
 import { listReach } from './problems/reach.ts'
 import { listRelatedIncidentIds } from './problems/records.ts'
 import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from './transaction-runner.ts'
@@ -140,7 +141,10 @@ export function executeSilenceProblem(tx: AlertTransaction, id: number, request:
     if (!found.ok) return found
     const plan = planSilence(tx, id)
     if (plan === undefined) return failure('no-problem', `${quoteAlerts([found.incident])} is not listed as a problem.`)
-    return refuseDuration(request.forMs) ?? storeSilence(tx, { matchers: [], problem: plan.problem }, request)
+    const refusal = refuseDuration(request.forMs)
+    if (refusal !== undefined) return refusal
+    forgetRings(tx, new Set(plan.takenDown))
+    return storeSilence(tx, { matchers: [], problem: plan.problem }, request)
   })
 }
 

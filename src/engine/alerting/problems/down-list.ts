@@ -46,10 +46,23 @@ export function markRetryRung(tx: AlertTransaction, key: string): void {
 
 /** Records that a channel has accepted a ring for the things with these keys. */
 export function markWoken(tx: AlertTransaction, channel: string, keys: ReadonlySet<string>): void {
+  updateWoken(tx, keys, (woken) => [...new Set([...woken, channel])])
+}
+
+/** Lets the things with these keys ring again. */
+export function forgetRings(tx: AlertTransaction, keys: ReadonlySet<string>): void {
+  updateWoken(tx, keys, () => [])
+}
+
+function updateWoken(
+  tx: AlertTransaction,
+  keys: ReadonlySet<string>,
+  update: (woken: DownRecord['woken']) => DownRecord['woken'],
+): void {
   const list = keys.size === 0 ? undefined : getDownList(tx)
   if (list === undefined) return
   const records = list.records.map((record) =>
-    keys.has(record.key) ? { ...record, woken: [...new Set([...record.woken, channel])] } : record,
+    keys.has(record.key) ? { ...record, woken: update(record.woken) } : record,
   )
   saveDownList(tx, { ...list, records })
 }

@@ -54,6 +54,23 @@ test('a guest that stays down rings, if its host was silenced before any ring an
   expect(night.messages()).toMatch(/CRITICAL.*postgres/s)
 })
 
+test('a guest that stays down rings, if its host had rung before the silence and has been repaired', async () => {
+  const night = await open({ nodes: '3', outlets: 'none' })
+  const { act, wait, countRings } = night
+  act('hang', { host: 'pve3' })
+  expect(await wait(20, () => countRings() > 0)).toBe(true)
+  await wait(1)
+  await night.silence('host')
+  const [rings, messages] = [countRings(), night.messages()]
+  night.guest('postgres').lock = 'migrate'
+  act('hold-power-button', { host: 'pve3' })
+  await wait(0.5)
+  act('press-power-button', { host: 'pve3' })
+  await wait(18)
+  expect(night.messages().slice(messages.length)).toMatch(/CRITICAL Guests did not start.*\n.*postgres/)
+  expect(countRings()).toBe(rings + 1)
+})
+
 test('a shutdown on battery that fails rings, although the power failure is silenced', async () => {
   const night = await open({ nodes: '3', upses: 'one', battery: 'small' })
   const { act, wait, countRings, findProblem } = night
