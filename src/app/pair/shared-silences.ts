@@ -16,9 +16,10 @@ const SILENCE_KEY_PREFIX = rowKey('silences', '')
  */
 const END_TIME_TOLERANCE_MS = 1_000
 
-type SharedSilence = Pick<Silence, 'matchers' | 'by' | 'comment' | 'isIgnoreRule' | 'risk' | 'problem'> & {
-  readonly endsAt: Instant
-}
+/** A silence without its ID and its times, which differ between the instances. */
+type Content = Omit<Silence, 'id' | 'startsMs' | 'endsMs'>
+
+type SharedSilence = Content & { readonly endsAt: Instant }
 
 /**
  * Replicates the silences in the alert store between instances. `onSilencesChanged` is called whenever replication
@@ -47,14 +48,7 @@ export function createSilenceReplicator(
 }
 
 /** Returns a key derived from the content of a silence, because each instance assigns its own IDs. */
-function computeSilenceKey({
-  matchers,
-  by,
-  comment,
-  isIgnoreRule,
-  risk,
-  problem,
-}: Omit<SharedSilence, 'endsAt'>): string {
+function computeSilenceKey({ matchers, by, comment, isIgnoreRule, risk, problem }: Content): string {
   return (
     SILENCE_KEY_PREFIX +
     createHash('sha256')
@@ -64,8 +58,12 @@ function computeSilenceKey({
   )
 }
 
-function toSharedSilence({ matchers, by, comment, isIgnoreRule, risk, problem, endsMs }: Silence): SharedSilence {
-  return { matchers, by, comment, isIgnoreRule, risk, problem, endsAt: { wallMs: endsMs, bootId: '', monoMs: 0 } }
+function toContent({ matchers, by, comment, isIgnoreRule, risk, problem }: Content): Content {
+  return { matchers, by, comment, isIgnoreRule, risk, problem }
+}
+
+function toSharedSilence(silence: Silence): SharedSilence {
+  return { ...toContent(silence), endsAt: { wallMs: silence.endsMs, bootId: '', monoMs: 0 } }
 }
 
 function isSharedSilence(row: unknown): row is SharedSilence {
@@ -87,17 +85,7 @@ function replaceSilences(rows: AlertRows, desiredRows: RowsByEtcdKey, nowMs: num
     rows.updateSilence({ ...silence, endsMs: Math.round(endsMs ?? nowMs) })
     hasChanged = true
   }
-  for (const { matchers, by, comment, isIgnoreRule, risk, problem, endsAt } of missing.values()) {
-    rows.insertSilence({
-      matchers,
-      by,
-      comment,
-      isIgnoreRule,
-      risk,
-      problem,
-      startsMs: nowMs,
-      endsMs: Math.round(endsAt.wallMs),
-    })
-  }
+  for (const silence of missing.values())
+    rows.insertSilence({ ...toContent(silence), startsMs: nowMs, endsMs: Math.round(silence.endsAt.wallMs) })
   return hasChanged || missing.size > 0
 }
