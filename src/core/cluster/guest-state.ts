@@ -64,6 +64,11 @@ export const indexGuestsById = memoizeByIdentity(
   (guests: readonly GuestModel[]) => new Map(guests.map((guest) => [guest.id, guest])),
 )
 
+export function findGuestByVmid(guests: readonly GuestModel[], vmid: number | string): GuestModel | undefined {
+  const byId = indexGuestsById(guests)
+  return byId.get(`qemu/${vmid}`) ?? byId.get(`lxc/${vmid}`)
+}
+
 export const groupGuestsByNode = memoizeByIdentity((guests: readonly GuestModel[]) =>
   Map.groupBy(guests, ({ node }) => node),
 )

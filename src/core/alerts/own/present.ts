@@ -4,7 +4,7 @@ import { type AlertText, mapAlertText, type Present, withPresent } from '../../a
 import type { Labels } from '../../alert-catalog/types.ts'
 import { CHECK_ALERTS, isCheckAlert } from '../../checks/catalog.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
-import { indexGuestsById } from '../../cluster/guest-state.ts'
+import { findGuestByVmid, indexGuestsById } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { formatGuestName } from '../../format.ts'
 import { Draft } from '../../state/draft.ts'
@@ -27,9 +27,8 @@ const findModel = ({ clusters }: Moment, name: string | undefined) => clusters.f
 
 /** Returns the guest that has the alert's ID now. An alert about a backup or an application may have only its number. */
 function findLabelledGuest(moment: Moment, { cluster, guest = '', vmid }: Labels): GuestModel | undefined {
-  const model = findModel(moment, cluster)
-  const guests = model && indexGuestsById(model.guests)
-  return vmid === undefined ? guests?.get(guest) : (guests?.get(`qemu/${vmid}`) ?? guests?.get(`lxc/${vmid}`))
+  const { guests = [] } = findModel(moment, cluster) ?? {}
+  return vmid === undefined ? indexGuestsById(guests).get(guest) : findGuestByVmid(guests, vmid)
 }
 
 const getFiredNaming = ({ state, fired }: AlertRecord) => (state === 'firing' ? fired?.naming : undefined)

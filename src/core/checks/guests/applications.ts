@@ -3,7 +3,7 @@ import type { Present } from '../../alert-catalog/text.ts'
 import { assessGuest, explainDelay, isLetRing, listTroubledGuests } from '../../assessment/assess.ts'
 import type { ApplicationFailure } from '../../assessment/types.ts'
 import { adviseOnLocks, describeLeftoverLock } from '../../cluster/guest-locks.ts'
-import { indexGuestsById, isSilenced } from '../../cluster/guest-state.ts'
+import { findGuestByVmid, isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { capitalize, formatDurationText, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
 import { type ApplicationReport, type ApplicationStatus, findFailedRestart } from '../../state/features/applications.ts'
@@ -54,8 +54,10 @@ function describeFailures(reported: ReportedGuest, failed: readonly ApplicationS
 
 function describeProbes(
   { guest, address, isAddressConfirmed }: ReportedGuest,
-  failed: readonly ApplicationStatus[],
-): Words {
+  down: readonly ApplicationStatus[],
+): Words | undefined {
+  const failed = down.filter(({ isDetailGood }) => !isDetailGood)
+  if (failed.length === 0) return undefined
   const failures = [...Map.groupBy(failed, ({ detail = 'no response' }) => stripFinalPeriod(detail))].map(
     ([detail, some]) =>
       `${formatShortList(some.map(({ id, host }) => (host === undefined ? `port ${id}` : id)))}: ${detail}`,
@@ -199,13 +201,8 @@ function listFindings(
   })
 }
 
-function findGuestByVmid(vmid: number, { model }: ClusterContext): GuestModel | undefined {
-  const guests = indexGuestsById(model.guests)
-  return guests.get(`qemu/${vmid}`) ?? guests.get(`lxc/${vmid}`)
-}
-
 function findSubject(subject: string, context: ClusterContext) {
-  const guest = findGuestByVmid(Number.parseInt(subject, 10), context)
+  const guest = findGuestByVmid(context.model.guests, Number.parseInt(subject, 10))
   const reported = withReport(guest, context)
   return { guest, reported, application: reported?.applications.find((each) => toSubject(reported, each) === subject) }
 }
@@ -435,7 +432,7 @@ export const guestApplications: Check = {
         })),
     ),
     ...(isGuestListFresh(context) ? (context.evidence.applications?.listConfiguredVmids() ?? []) : [])
-      .filter((vmid) => findGuestByVmid(vmid, context) === undefined)
+      .filter((vmid) => findGuestByVmid(context.model.guests, vmid) === undefined)
       .map((vmid) => ({
         description: `the applications of guest ${vmid}`,
         why: 'There is no such guest. Correct or remove its entry under `applications.guests`.',

@@ -61,7 +61,8 @@ function toStatus(
   const isProbed = watched.guest.running === true && (excuse === undefined || backup !== undefined)
   const reply = state === 'ignored' ? undefined : health[id]?.reply
   const stall = watched.record.stalls?.find((each) => each.id === id)
-  const detail = isOnlyLooping(watched, id) ? 'it responds only now and then, as in a restart loop' : reply?.detail
+  const isLooping = isOnlyLooping(watched, id)
+  const detail = isLooping ? 'it responds only now and then, as in a restart loop' : reply?.detail
   return {
     ...application,
     protocol: chooseProtocol(watched.record, application),
@@ -69,6 +70,7 @@ function toStatus(
     url: buildApplicationUrl(application, watched.observations.address),
     state,
     detail: state === 'unknown' && excuse !== undefined ? excuse.sentence : detail,
+    isDetailGood: !isLooping && reply?.outcome === 'answered',
     down: findDown(watched, id),
     watchesOnly: findShallowAnswer(watched, application),
     isRedirectToDeadPort: isRedirectToDeadPort(watched, application),

@@ -397,6 +397,8 @@ export type ApplicationStatus = Application & {
   readonly relapse?: Relapse
   /** Whether it has answered its last probe. That is also known during a backup, in which its state is not. */
   readonly isAnswering?: boolean
+  /** Set if `detail` is a good reply. An application is still down during its first minute of those. */
+  readonly isDetailGood?: boolean
   readonly hasAnsweredSinceBoot?: boolean
   /** Set if it has not answered since a recent boot of its guest. */
   readonly isStarting?: boolean
