@@ -22,6 +22,22 @@ test.each<[Partial<StagePolicy>, string]>([
   expect(banner()?.next).toBeUndefined()
 })
 
+test.each([
+  ['keeps its countdown', 1_200_000, true],
+  ['has no countdown if it may have to wait', 70_000, false],
+])('during an earlier shutdown, a stage that goes by the clock %s', (_title, afterMs, hasCountdown) => {
+  const stages = [
+    { name: 'first', shedTags: [], hosts: ['pve3'], afterMs: 60_000 },
+    { name: 'rest', shedTags: [], hosts: ['pve1', 'pve2'], afterMs },
+  ]
+  const site = night({ world: { ...three, batteryS: 3_000 }, ups: { stages } })
+  site.world.mains(false)
+  site.until(() => site.outage()?.stages[0]?.begunAt !== undefined, 3_000)
+  const next = buildPowerFailureSection(site.state, site.now())?.next
+  expect(next?.sentence).toContain('“rest”')
+  expect(next?.due !== undefined).toBe(hasCountdown)
+})
+
 test('in dry-run the banner promises no shutdown', () => {
   const site = night({ mode: 'dry-run' })
   site.world.mains(false)

@@ -6,7 +6,7 @@ import type { State } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
 import { withOrderedStages } from '../../core/ups/order.ts'
 import { findRemaining } from '../../core/ups/remaining.ts'
-import { upcomingStages } from '../../core/ups/timing/due.ts'
+import { findNextStage } from '../../core/ups/timing/countdown.ts'
 import { toStableTimestamp } from '../views/row-values.ts'
 import { mapDefined } from '../views/timestamps.ts'
 import { buildUpsStatus } from '../views/ups.ts'
@@ -34,16 +34,12 @@ export function buildPowerFailureSection(state: State, now: Instant): OverviewSe
   return outage === undefined ? null : { next: describeNextStage(state, outage, now) }
 }
 
-/**
- * Describes the shutdown stage with the earliest due time. Stages may become due in a different order than they are
- * listed in the power failure plan.
- */
 function describeNextStage(state: State, outage: PowerOutage, now: Instant): CountdownMessage | undefined {
-  const [next] = upcomingStages(state, outage, now).toSorted((a, b) => a.dueInMs - b.dueInMs)
+  const next = findNextStage(state, outage, now)
   if (next === undefined) return undefined
-  const { stage, dueInMs } = next
+  const { stage, inMs = 0, dependsOnEarlierStage } = next
   const postponed = stage.postponedToMs === undefined ? '' : ' (postponed)'
   const sentence = `The next stage ${outage.dryRun ? 'would be' : 'is'} “${stage.name}”${postponed}: ${describeShutdownTargets(stage.plan, findRemaining(state)?.hosts)}.`
-  // An overdue stage has no countdown, because it waits for the previous stage to finish.
-  return { sentence, due: dueInMs > 0 && Number.isFinite(dueInMs) ? Math.round(now.wallMs + dueInMs) : undefined }
+  if (dependsOnEarlierStage) return { sentence: `${sentence} Its time depends on the shutdown before it.` }
+  return { sentence, due: inMs > 0 ? Math.round(now.wallMs + inMs) : undefined }
 }

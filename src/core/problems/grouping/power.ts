@@ -11,6 +11,7 @@ import { elapsedMs, MINUTE_MS } from '../../time.ts'
 import { mayStart } from '../../ups/hosts/start.ts'
 import { findRemaining, listStagedHosts } from '../../ups/remaining.ts'
 import { findComingSilence } from '../../ups/silence.ts'
+import { findNextStage } from '../../ups/timing/countdown.ts'
 import { upcomingStages } from '../../ups/timing/due.ts'
 import { findStableWaitMs } from '../../ups/timing/stable-mains.ts'
 import { hasHungWithOwnHub } from '../down/hosts.ts'
@@ -179,11 +180,9 @@ function describeShutdownProgress(site: ProblemContext, outage: PowerOutage): Pr
   if (stopping.length > 0 && stopping.every((host) => isWaitingForHa(outage, host)))
     return { doing: `Keeping ${formatNameList(stopping)} up for quorum until HA releases the node watchdogs` }
   if (stopping.length > 0) return { doing: `Shutting down ${formatNameList(stopping.map(nameTarget))}` }
-  const [next] = upcomingStages(state, outage, now).toSorted((a, b) => a.dueInMs - b.dueInMs)
+  const next = findNextStage(state, outage, now)
   if (next === undefined) return { doing: 'Waiting for mains power to return' }
-  const due = Number.isFinite(next.dueInMs)
-    ? ({ what: 'starting', atMs: now.wallMs + next.dueInMs } as const)
-    : undefined
+  const due = next.inMs === undefined ? undefined : ({ what: 'starting', atMs: now.wallMs + next.inMs } as const)
   return { doing: `The next stage will shut down ${formatStageTargets(next.stage.plan, nameTarget)}`, due }
 }
 

@@ -22,6 +22,8 @@ export type BatteryOutlook = {
   readonly usableMs: number
   /** The time until the power failure has used a third of the runtime. It is negative after that. */
   readonly firstThirdMs: number
+  /** The time on battery since the reading from which the plan counts down. */
+  readonly readingAgeMs: number
   readonly isStuck: boolean
   /** The time until the readings are stuck, or infinity while the UPS responds and they may still move. */
   readonly stuckInMs: number
@@ -100,6 +102,7 @@ export function assessBattery(
   return {
     usableMs: totalMs - spentMs - (capacityMs * RESERVE_PERCENT) / 100,
     firstThirdMs: totalMs / 3 - spentMs,
+    readingAgeMs: spentMs - afterMs,
     isStuck: spentMs - afterMs >= STUCK_MS,
     stuckInMs: isSilent ? afterMs + STUCK_MS - spentMs : Number.POSITIVE_INFINITY,
   }

@@ -285,7 +285,7 @@ export type UpcomingStage = {
   readonly index: number
   readonly stage: StageProgress
   readonly queries: readonly StageTimingInput[]
-  /** The time until the stage is due, for a countdown. */
+  /** The time until the stage is due if the load stays the same. */
   readonly dueInMs: number
 }
 

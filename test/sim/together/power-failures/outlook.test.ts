@@ -29,6 +29,23 @@ test('the countdown foresees that a stage falls back to its own time if the UPS 
   expect(Math.abs(daemon.now().wallMs - due)).toBeLessThan(20_000)
 })
 
+test('the last stage has no countdown until the battery has been read without the hosts of the first', async () => {
+  const { site, wait, daemon, hasBegun } = await openUpsSite({ nodes: '3', stayUp: 'no' })
+  site.act({ kind: 'mains-off' })
+  assert(await wait(20, () => hasBegun('secondaries')))
+  const getNext = () => buildPowerFailureSection(daemon.state(), daemon.now())?.next
+  expect(getNext()).toEqual({
+    sentence: 'The next stage is “last”: pve1 shuts down. Its time depends on the shutdown before it.',
+  })
+  const dueTimes: number[] = []
+  for (let count = 0; count < 240 && !hasBegun('last'); count += 1) {
+    dueTimes.push(...[getNext()?.due ?? []].flat())
+    await site.pass(5_000)
+  }
+  expect(daemon.now().wallMs - Math.min(...dueTimes)).toBeLessThan(MINUTE_MS)
+  expect(dueTimes.length * 5_000).toBeGreaterThan(8 * MINUTE_MS)
+})
+
 test.each([
   ['will', {}],
   ['may', { watchdog: 'guest' }],

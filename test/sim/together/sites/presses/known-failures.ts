@@ -19,11 +19,6 @@ export const KNOWN_PRESS_FAILURES: readonly KnownPressFailure[] = [
     kind: 'outlook not named',
     about: ['Pause', 'Resume'],
   },
-  {
-    title: 'the countdown to the last stage is too short while the stage before it still draws power',
-    kind: 'time passed without action',
-    about: ['stage during a shutdown'],
-  },
 ]
 
 export const findKnownFailure = ({ kind, about }: PressFinding) =>
