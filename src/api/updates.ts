@@ -32,6 +32,10 @@ const hostUpdateSchema = z.object({
   host: z.string(),
   step: z.enum(HOST_STEPS),
   since: pastTimeSchema.describe('when the step began'),
+  condition: z
+    .enum(['power-cycling', 'not-back', 'booted', 'in-service'])
+    .optional()
+    .describe('the state of the host if its step does not tell: during a power cycle, or after the run has stopped'),
   tookMs: z.number().optional().describe('how long the update took, once it has finished'),
   result: z
     .enum(['not-updated', 'incomplete', 'updated', 'up-to-date'])

@@ -143,3 +143,15 @@ test('rolling-update.sh starts an update with the options that it is given', asy
   })
   expect(daemon.night.run).toMatchObject({ securityOnly: true, hosts: [{ host: 'pve2' }, { host: 'pve3' }] })
 })
+
+test('an update that has left a host on its old kernel is listed as incomplete', async () => {
+  const { daemon, updates } = await open(new UpdatingDaemon({ updates: { onHungReboot: 'cycle' } }))
+  daemon.night.inside('pve1').newKernelHangs = true
+  daemon.night
+    .order('run', { only: ['pve1'] })
+    .stops('wrong-kernel')
+    .order('resume')
+    .finishes()
+  expect((await updates('status')).text).toMatch(/^Update incomplete: 0 of 1 host done.*Its reboot hung/s)
+  expect((await updates('history')).text).toMatch(/cli:root +incomplete/)
+})

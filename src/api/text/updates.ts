@@ -8,7 +8,7 @@ type Tone = Exclude<PageTone, 'info'>
 export const UPDATES_NOT_CONFIGURED_MESSAGE =
   'Host updates are not configured: run `proxmox-watchdog setup ssh --ssh-for updates`.'
 
-export const RUN_STATE_TONES: Record<UpdateRunResponse['state'], Tone> = {
+const RUN_STATE_TONES: Record<UpdateRunResponse['state'], Tone> = {
   running: 'ok',
   waiting: 'unknown',
   paused: 'warning',
@@ -16,6 +16,15 @@ export const RUN_STATE_TONES: Record<UpdateRunResponse['state'], Tone> = {
   aborting: 'warning',
   aborted: 'warning',
   finished: 'ok',
+}
+
+/** A run that has finished without updating all of its hosts must not look like a success. */
+export function describeRunState(
+  state: UpdateRunResponse['state'],
+  isComplete: boolean,
+): { readonly text: string; readonly tone: Tone } {
+  if (state === 'finished' && !isComplete) return { text: 'incomplete', tone: 'warning' }
+  return { text: state, tone: RUN_STATE_TONES[state] }
 }
 
 export function describeUpdateSchedule({
@@ -82,7 +91,7 @@ export function describeHostUpdateState(
     return { text: 'waiting', tone: 'warning' }
   if (run.ended === undefined && step !== 'finished') {
     const tone = step === 'pending' ? 'unknown' : run.state === 'stopped' ? 'critical' : 'warning'
-    return { text: host.test?.stage ?? (step === 'draining' ? 'moving guests' : step.replaceAll('-', ' ')), tone }
+    return { text: host.test?.stage ?? describeCurrentStep(host), tone }
   }
   if (isTestRun(run)) {
     const passed = host.test?.passed
@@ -91,6 +100,12 @@ export function describeHostUpdateState(
   }
   const tones = { updated: 'ok', 'up-to-date': 'ok', incomplete: 'critical', 'not-updated': 'unknown' } as const
   return { text: result.replaceAll('-', ' '), tone: tones[result] }
+}
+
+function describeCurrentStep({ step, condition, result }: HostUpdateResponse): string {
+  if (condition === 'in-service') return result === 'incomplete' ? 'in service, not fully updated' : 'in service'
+  if (condition === 'not-back') return 'not back from its reboot'
+  return condition ?? (step === 'draining' ? 'moving guests' : step.replaceAll('-', ' '))
 }
 
 export function formatHostUpdateDetails({ packages = 0, rebootReasons, guests }: HostUpdateResponse): string {

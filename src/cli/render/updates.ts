@@ -4,12 +4,14 @@ import {
   describeHostUpdateState,
   describePlannedGuests,
   describePlannedHost,
+  describeRunState,
   describeUpdateSchedule,
   formatHostUpdateDetails,
   formatRunProgress,
   formatRunTitle,
   isBeingUpdated,
-  RUN_STATE_TONES,
+  isHostUpdateDone,
+  isTestRun,
   summarizeUpdatePlan,
   UPDATES_NOT_CONFIGURED_MESSAGE,
 } from '../../api/text/updates.ts'
@@ -32,10 +34,16 @@ export function renderUpdates({ schedule, run }: UpdatesResponse, canvas: Canvas
   return schedule === undefined ? scheduleText : `${NO_RUNS_MESSAGE}\n${scheduleText}`
 }
 
+function toStateCell(run: UpdateRunResponse) {
+  const { text, tone } = describeRunState(run.state, isTestRun(run) || run.hosts.every(isHostUpdateDone))
+  return { text, style: TONE_STYLES[tone] }
+}
+
 export function renderUpdateRun(run: UpdateRunResponse, canvas: Canvas): string {
   const { paint } = canvas
   const { state, started, by, sentence, hosts } = run
   const title = paint('bold', formatRunTitle(run))
+  const stateCell = toStateCell(run)
   const rows = hosts.map((host) => {
     const { text, tone } = describeHostUpdateState(host, run)
     const ms = isBeingUpdated(host, run) ? host.since.agoMs : host.tookMs
@@ -57,7 +65,7 @@ export function renderUpdateRun(run: UpdateRunResponse, canvas: Canvas): string 
     ...(state === 'paused' || state === 'stopped' ? [...describeChangesToUndo(run), RESUME_OR_ABORT_HINT] : []),
   ]
   return [
-    `${title} ${paint(TONE_STYLES[RUN_STATE_TONES[state]], state)}: ${formatRunProgress(run)}. Started ${formatDurationText(started.agoMs)} ago by ${sanitizeLine(by)}.`,
+    `${title} ${paint(stateCell.style, stateCell.text)}: ${formatRunProgress(run)}. Started ${formatDurationText(started.agoMs)} ago by ${sanitizeLine(by)}.`,
     sanitizeLine(sentence),
     '',
     ...renderTable(columns, rows, canvas),
@@ -74,12 +82,12 @@ export function renderUpdateHistory(runs: readonly UpdateRunResponse[], canvas: 
     { title: 'TOOK', alignRight: true, dropPriority: 2 },
     { title: 'REPORT', isFreeText: true },
   ] as const
-  const rows = runs.map(({ started, ended, by, state, sentence }) => [
-    formatLocalTime(started.at),
-    by,
-    { text: state, style: TONE_STYLES[RUN_STATE_TONES[state]] },
-    ended === undefined ? '' : formatDurationText(started.agoMs - ended.agoMs),
-    sentence,
+  const rows = runs.map((run) => [
+    formatLocalTime(run.started.at),
+    run.by,
+    toStateCell(run),
+    run.ended === undefined ? '' : formatDurationText(run.started.agoMs - run.ended.agoMs),
+    run.sentence,
   ])
   return renderTable(columns, rows, canvas).join('\n')
 }

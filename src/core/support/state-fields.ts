@@ -441,7 +441,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     ended: NOTE,
     hosts: {
       ...keep('step', 'since', 'startedAt', 'finishedAt', 'result', 'leftRunning', 'maintenance', 'noout', 'trial'),
-      ...keep('hadFallback', 'upSinceStop', 'testSkipped'),
+      ...keep('hadFallback', 'upSinceStop', 'stoppedInService', 'testSkipped'),
       ...keys('host', 'cluster', 'storages', 'keptStopped', 'observedBootId', 'leftToHa', 'survivor'),
       ...text('notes'),
       work: { ...keep('at', 'packages', 'restartsCluster'), ...text('rebootReasons') },

@@ -246,6 +246,7 @@ function toResumedRun(run: UpdateRun, now: Instant): UpdateRun {
       guests,
       uptimes: undefined,
       upSinceStop: undefined,
+      stoppedInService: undefined,
       observedBootId: undefined,
     }
   })

@@ -23,19 +23,21 @@ import { wordForVariables } from '../../core/variable-advice.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { toStableTimestamp } from '../views/row-values.ts'
 import { toPastTime } from '../views/timestamps.ts'
-import { buildUpdatesView } from '../views/updates.ts'
+import { buildUpdatesView, listRunsNewestFirst, toUpdateRunResponse } from '../views/updates.ts'
 import type { PreviewDetails } from './preview-order.ts'
 
 export function buildUpdatesSection(daemon: Daemon, now: Instant): OverviewSections['updates'] {
-  const { schedule, run: last } = buildUpdatesView(daemon, now)
+  const state = daemon.state()
+  const { schedule } = buildUpdatesView(daemon, now)
   // The problem list shows a drain. It appears here only if it has to be resumed or aborted.
-  const run = last?.kind === 'drain' && last.state !== 'stopped' && last.state !== 'paused' ? undefined : last
+  const shown = listRunsNewestFirst(state).find(({ kind, paused }) => kind !== 'drain' || paused !== undefined)
+  const run = shown && toUpdateRunResponse(state, shown, now)
   const isActive = run !== undefined && run.ended === undefined
   if (schedule === undefined && !isActive) return null
   return {
     schedule: schedule === undefined ? UPDATES_NOT_CONFIGURED_MESSAGE : describeUpdateSchedule(schedule),
     hosts: schedule?.hosts ?? [],
-    securityOnly: daemon.state().policy.updates?.securityOnly === true,
+    securityOnly: state.policy.updates?.securityOnly === true,
     windowClosed: schedule?.opens !== undefined,
     run: run && {
       isTest: run.kind?.endsWith('-test') === true,

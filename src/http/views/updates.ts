@@ -1,5 +1,6 @@
 import type { HostUpdateResponse, UpdateRunResponse, UpdatesResponse } from '../../api/updates.ts'
 import { stripFinalPeriod, withGuestTitles } from '../../core/format.ts'
+import { findTargetOperation } from '../../core/power/arbiter.ts'
 import {
   changesToUndo,
   currentHost,
@@ -45,7 +46,7 @@ export function getUpdateRunState(run: UpdateRun): UpdateRunResponse['state'] {
     : 'running'
 }
 
-export function toUpdateRunResponse({ policy }: State, run: UpdateRun, now: Instant): UpdateRunResponse {
+export function toUpdateRunResponse(stored: State, run: UpdateRun, now: Instant): UpdateRunResponse {
   const { id, by, securityOnly, ended } = run
   const state = getUpdateRunState(run)
   const hold = ended === undefined ? (run.paused ?? run.waiting) : undefined
@@ -59,10 +60,21 @@ export function toUpdateRunResponse({ policy }: State, run: UpdateRun, now: Inst
     securityOnly,
     started: toPastTime(run.startedAt, now),
     ended: mapDefined(ended, ({ at }) => toPastTime(at, now)),
-    leftMs: state === 'running' ? estimateRemainingMs(run, policy.updates?.canary?.host, now) : undefined,
+    leftMs: state === 'running' ? estimateRemainingMs(run, stored.policy.updates?.canary?.host, now) : undefined,
     leftovers: ended === undefined ? changesToUndo(run) : [],
-    hosts: run.hosts.map((host) => toHostUpdateResponse(host, now)),
+    hosts: run.hosts.map((host) => ({
+      ...toHostUpdateResponse(host, now),
+      condition: ended === undefined ? findHostCondition(stored, run, host) : undefined,
+    })),
   }
+}
+
+function findHostCondition(state: State, run: UpdateRun, update: HostUpdate): HostUpdateResponse['condition'] {
+  if (update.stoppedInService) return 'in-service'
+  if (update.step !== 'booting') return undefined
+  if (findTargetOperation(state, update.host)?.kind === 'cycle') return 'power-cycling'
+  if (update.upSinceStop) return 'booted'
+  return run.paused?.code === 'reboot-hung' ? 'not-back' : undefined
 }
 
 function describeActivity(run: UpdateRun): string {

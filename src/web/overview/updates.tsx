@@ -1,5 +1,5 @@
 import type { Overview } from '../../api/page.ts'
-import { RUN_STATE_TONES } from '../../api/text/updates.ts'
+import { describeRunState } from '../../api/text/updates.ts'
 import { formatCount, formatList } from '../../core/format.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { formatServerAge } from '../data/live.ts'
@@ -18,17 +18,18 @@ export function UpdatesCard({ updates, pendingUpdates }: Pick<Overview, 'updates
   const run = updates?.run?.isTest && !isUpdating(updates.run) ? undefined : updates?.run
   const isActive = isUpdating(run)
   const isPaused = run?.state === 'paused' || run?.state === 'stopped'
+  const badge = run && describeRunState(run.state, run.doneRatio === 1)
   return (
     <Card title={run?.isTest ? 'Recovery test' : 'Host updates'}>
-      {run && (
+      {run && badge && (
         <div class="tight">
           <p class="row">
-            <Badge tone={RUN_STATE_TONES[run.state]}>{run.state}</Badge>{' '}
+            <Badge tone={badge.tone}>{badge.text}</Badge>{' '}
             <span class="dim">
               {joinWithDots(`${isActive ? 'started ' : ''}${formatServerAge(run.since)} ago`, run.progress)}
             </span>
           </p>
-          {isActive && <Meter tone={RUN_STATE_TONES[run.state]} ratio={run.doneRatio} />}
+          {isActive && <Meter tone={badge.tone} ratio={run.doneRatio} />}
           <SentenceList sentences={run.sentences} />
         </div>
       )}

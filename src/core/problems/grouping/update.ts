@@ -1,5 +1,6 @@
 import { RESUME_OR_ABORT } from '../../alerts/own/update-conditions.ts'
 import { formatCount } from '../../format.ts'
+import { findTargetOperation } from '../../power/arbiter.ts'
 import { listMaintenanceRequests } from '../../power/requests.ts'
 import {
   activeUpdateRun,
@@ -63,7 +64,7 @@ export function findUpdateCause({ state, now }: ProblemContext): Cause | undefin
   const current = currentHost(run)
   const hosts = listRequests(state.requests).flatMap(({ purpose, target }) => (purpose === 'update' ? [target] : []))
   const isRebooting = current?.reboot !== undefined && hosts.includes(current.host)
-  const finishedCount = run.hosts.filter(({ step }) => step === 'finished').length
+  const finishedCount = run.hosts.filter(({ step, result }) => step === 'finished' && result !== 'incomplete').length
   const common = {
     ...({ id: 'update', kind: 'update', planned: true, severity: 'info' } as const),
     ...{ hosts, clusters: isRebooting ? [current.cluster] : [], host: current?.host, cluster: current?.cluster },
@@ -94,7 +95,9 @@ export function findUpdateCause({ state, now }: ProblemContext): Cause | undefin
   }
   if (current?.step === 'booting' && (current.reboot?.cycles ?? 0) > 0) {
     const title = `${current.host} has not come back from its reboot during the update`
-    const recovery = { doing: 'Power-cycling it', isHandled: true, downMs: current.since.wallMs }
+    const isCycling = findTargetOperation(state, current.host)?.kind === 'cycle'
+    const doing = isCycling ? 'Power-cycling it' : 'Waiting for it to boot'
+    const recovery = { doing, isHandled: true, downMs: current.since.wallMs }
     return { ...common, ...recovery, planned: false, severity: 'critical', title }
   }
   // The remaining time of the update cannot be estimated until the first host is done. Until then, show the reboot

@@ -180,6 +180,8 @@ export type HostUpdate = {
   readonly hadFallback?: boolean
   /** True if the host came up late, after the update had timed out waiting for it to boot. */
   readonly upSinceStop?: true
+  /** True while the run is stopped for the host's `trouble`, after it has put the host back into service. */
+  readonly stoppedInService?: true
   /**
    * The state of the systemd unit that runs the upgrade. The watchdog sets the state to `running` before it starts the
    * unit. From then on, it assumes that dpkg is active until the host reports a different state.

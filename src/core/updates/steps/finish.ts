@@ -55,7 +55,7 @@ export function finishHost(editor: UpdateRunEditor): void {
   // Stop the run so that the problem cannot affect the remaining hosts. A standalone outlet test has no remaining
   // hosts, so it reports the problem without stopping.
   if (trouble !== undefined && editor.run.kind === 'update') {
-    editor.setHost({ trouble: undefined })
+    editor.setHost({ trouble: undefined, stoppedInService: true })
     return editor.stop(trouble.code, trouble.sentence)
   }
   if (editor.host.proof !== undefined) finishOutletTest(editor)
