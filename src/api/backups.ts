@@ -29,6 +29,7 @@ const guestBackupsSchema = z.object({
   node: z.string(),
   state: backupStateSchema,
   sentence: z.string().optional().describe('an explanation of the backup state, if needed'),
+  advice: z.string().optional().describe('the first step to take, if the backup needs attention'),
   lastGood: pastTimeSchema.optional().describe('the time of the last successful backup to any storage'),
   next: futureTimeSchema.optional(),
   jobs: z.array(

@@ -15,13 +15,15 @@ const DATASTORES: CheckResult = {
 }
 
 test('`backups` lists the guests that need attention first, and says what it cannot check', () => {
-  const guests = [guest(100, { lastGood: hoursAgo(5) }), guest(101, { state: 'overdue', sentence: 'It did not run.' })]
+  const overdue = guest(101, { state: 'overdue', sentence: 'It did not run.', advice: 'Run it now.' })
+  const guests = [guest(100, { lastGood: hoursAgo(5) }), overdue]
   const jobs = [{ cluster: 'home', id: 'old', enabled: false, guests: 0, state: 'exempt' } as const]
   const text = renderBackups({ guests, jobs, checks: [DATASTORES] }, { paint: createPainter(false), columns: 80 })
   expect(text.replaceAll(/ +/g, ' ').split('\n')).toEqual([
     'GUEST NODE STATE LAST GOOD REMARKS',
     'vm101 (101) pve1 overdue - It did not run.',
     'vm100 (100) pve1 ok 5 h ago',
+    'Overdue: Run it now.',
     '',
     'JOB STATE LAST RUN',
     'old disabled -',

@@ -1,5 +1,6 @@
 import { BACKUP_STATE_LABELS, type BackupState, type Backups } from '../../api/backups.ts'
 import type { CheckResult } from '../../api/checks.ts'
+import { listBackupAdvice } from '../../api/text/backups.ts'
 import {
   formatByteSize,
   formatDurationText,
@@ -80,7 +81,7 @@ export function renderBackups({ guests, jobs, checks }: Backups & { checks: Chec
   const serverChecks = checks.filter(({ sourceKind, name }) => sourceKind !== 'cluster' && name !== 'blind-spots')
   const sections = [
     guests.length > 0
-      ? renderTable(GUEST_COLUMNS, guestRows, canvas)
+      ? [...renderTable(GUEST_COLUMNS, guestRows, canvas), ...warningLines(listBackupAdvice(guests), canvas)]
       : clusterChecks.slice(0, 1).map(() => 'No guests found.'),
     jobs.length > 0 ? renderTable(JOB_COLUMNS, jobRows, canvas) : [],
     warningLines(

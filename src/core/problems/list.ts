@@ -11,6 +11,7 @@ import { toSituation } from './grouping/situation.ts'
 import { type Cause, getBeginMs, listParts, type ProblemContext, type ProblemMember } from './grouping/types.ts'
 import { listRingReasons } from './loudness/rings.ts'
 import type { Problem, ProblemAlert } from './types.ts'
+import { describeBackupGroup } from './wording/backups.ts'
 import { toProblem } from './wording/problem.ts'
 
 /** `hasRingReason` says whether it would wake its owner under `ring: when-needed`, if nothing were silenced. */
@@ -36,8 +37,10 @@ export function listProblems(
     const downtime = downMs === undefined ? undefined : followDowntime(site, before, downMs)
     const situation = toSituation({ cause, downtime }, members, site.down.records, site.now.wallMs)
     const allMembers = [...members, ...listParts(cause).flatMap(({ id }) => noticesByCause.get(id) ?? [])]
+    const problem = toProblem(situation)
     return {
-      ...toProblem(situation),
+      ...problem,
+      detail: describeBackupGroup(cause, members) ?? problem.detail,
       ...describeRestartProgress({ cause, members }, site.now.wallMs),
       sinceMs: findSinceMs(site, { cause, members }),
       hasRingReason: listRingReasons({ ...situation, members: allMembers }).length > 0,

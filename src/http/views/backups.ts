@@ -2,6 +2,7 @@ import type { Backups } from '../../api/backups.ts'
 import { buildBackupReport } from '../../core/checks/backups/report.ts'
 import { asClusterContext } from '../../core/checks/frame/context.ts'
 import type { BackupJob } from '../../core/cluster/types.ts'
+import { formatWords } from '../../core/words.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { currentClusters, runClusterChecks } from './cluster-models.ts'
 import { futureTimeFromWallMs, pastTimeFromWallMs } from './timestamps.ts'
@@ -20,16 +21,18 @@ export function buildBackupsView(daemon: Daemon): Backups {
   const now = daemon.now()
   const pastTimeFromSeconds = (atS: number | undefined) =>
     atS === undefined ? undefined : pastTimeFromWallMs(atS * 1000, now)
+  const reports = listBackupReports(daemon)
+  const nextRunsS = new Map(reports.flatMap(({ jobs }) => jobs.map(({ job, nextRunS }) => [job, nextRunS])))
   const findNextRun = (jobs: readonly BackupJob[]) => {
-    const nextS = Math.min(...jobs.flatMap(({ enabled, nextRunS }) => (enabled && nextRunS) || []))
+    const nextS = Math.min(...jobs.flatMap((job) => nextRunsS.get(job) ?? []))
     return Number.isFinite(nextS) ? futureTimeFromWallMs(nextS * 1000, now) : undefined
   }
-  const reports = listBackupReports(daemon)
   return {
     guests: reports.flatMap(({ cluster, guests }) =>
-      guests.map(({ guest: { id, vmid, name, node }, state, sentences, duties, backups }) => ({
+      guests.map(({ guest: { id, vmid, name, node }, state, sentences, advice, duties, backups }) => ({
         ...{ cluster, id, vmid, name, node, state },
         sentence: sentences.join(' ') || undefined,
+        advice: advice && formatWords(advice),
         lastGood: pastTimeFromSeconds(backups.find(({ ok }) => ok)?.endS),
         next: findNextRun(duties.map(({ job }) => job)),
         jobs: duties.map(({ job, state, lastGood }) => ({

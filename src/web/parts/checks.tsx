@@ -10,6 +10,7 @@ import { VirtualList } from './virtual-list.tsx'
 type CheckRow = CheckResult['rows'][number]
 
 const STATE_LABELS = { ok: 'ok', failing: 'failing', unknown: 'unknown', 'not-applicable': 'not in use' } as const
+const ROW_LABELS = { ...STATE_LABELS, 'not-applicable': 'nothing to check' } as const
 const MAX_NOTES = 5
 /** The check to list first among checks of equal severity. Free storage space is what users look up most often. */
 const FIRST_LISTED_CHECK = 'storage-full'
@@ -21,7 +22,7 @@ export function CheckCards({ checks }: { checks: readonly CheckResult[] }) {
   const applicableChecks = checks.filter(({ state }) => state !== 'not-applicable')
   const hasManySources = new Set(applicableChecks.map(({ source }) => source)).size > 1
   const sortedChecks = applicableChecks
-    .map((check) => ({ ...check, title: hasManySources ? `${check.title}: ${check.source}` : check.title }))
+    .map((check) => ({ ...check, title: nameCheck(check, hasManySources) }))
     .sort(
       (a, b) =>
         compareTones(getCheckTone(a), getCheckTone(b)) ||
@@ -48,6 +49,12 @@ export function CheckCards({ checks }: { checks: readonly CheckResult[] }) {
       )}
     </>
   )
+}
+
+/** The cards of a Backup Server stand beside those of the cluster's backups, so they always name their server. */
+function nameCheck({ title, source, sourceKind }: CheckResult, hasManySources: boolean): string {
+  if (sourceKind === 'backup-server') return `${title} on ${source}`
+  return hasManySources ? `${title}: ${source}` : title
 }
 
 const getFindingTone = ({ severity, suppressedBy }: CheckResult['findings'][number]): Tone =>
@@ -101,7 +108,8 @@ function CheckLine({ row, labels }: { row: CheckRow; labels: readonly string[] }
   return (
     <li class="item checked">
       <WithStatusIcon tone={tone}>
-        <b>{row.name}</b> <span class="unseen">{STATE_LABELS[row.state]}</span>
+        {/* A question mark does not explain itself, as the other icons do. */}
+        <b>{row.name}</b> <span class={tone === 'unknown' ? 'dim' : 'unseen'}>{ROW_LABELS[row.state]}</span>
       </WithStatusIcon>
       <div class="values">
         {labels.map((label) => {

@@ -1,4 +1,5 @@
 import type { BackupState, Backups } from '../../api/backups.ts'
+import { listBackupAdvice } from '../../api/text/backups.ts'
 import { formatLocalTime } from '../../api/text/format.ts'
 import { formatCount } from '../../core/format.ts'
 import { formatRoundedDuration } from '../../core/problems/format.ts'
@@ -7,7 +8,7 @@ import { linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
 import { CheckCards, useChecks } from '../parts/checks.tsx'
 import { FetchedContent, useFetch } from '../parts/fetch.tsx'
-import { InlineText, joinWithDots } from '../parts/text.tsx'
+import { InlineText, joinWithDots, SentenceList } from '../parts/text.tsx'
 import { Badge, compareTones, type Tone } from '../parts/tone.tsx'
 import { VirtualList } from '../parts/virtual-list.tsx'
 
@@ -68,6 +69,7 @@ function BackupSummaryCard({ guests }: Pick<Backups, 'guests'>) {
     expectedGuests.filter(({ state }) => state !== 'ok'),
     ({ state }) => state,
   )
+  const advice = listBackupAdvice(guests)
   return (
     <Card title="Last 24 hours">
       <p>
@@ -83,6 +85,7 @@ function BackupSummaryCard({ guests }: Pick<Backups, 'guests'>) {
           </Badge>
         ))}
       </p>
+      {advice.length > 0 && <SentenceList sentences={advice} />}
     </Card>
   )
 }
@@ -129,7 +132,7 @@ function GuestLine({ guest }: { guest: GuestBackups }) {
 
 function BackupJobsCard({ jobs }: Pick<Backups, 'jobs'>) {
   return (
-    <Card title="Jobs">
+    <Card title="Backup jobs">
       {jobs.length === 0 && <p class="dim">No backup jobs found. Add one in Proxmox under Datacenter → Backup.</p>}
       <ul class="items">
         {jobs.map(({ cluster, id, enabled, schedule, storage, guests, state, lastRun, next }) => (

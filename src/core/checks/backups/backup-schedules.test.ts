@@ -559,6 +559,40 @@ test('the report gives each guest the worst state of its jobs', () => {
   })
 })
 
+describe('the state of a job in the report', () => {
+  const jobs = [NIGHTLY, { ...NIGHTLY, id: 'weekly', schedule: 'wed 03:00' }]
+  const weeklyRun = run(night(2) + 2 * HOUR_S)
+  const error = 'no space left on device'
+  const reportOf = (situation: Situation) =>
+    buildBackupReport(runCheckScenario([backupSchedules], sceneOf({ jobs, ...situation })).context as ClusterContext)
+
+  test('a failed task fails its own job, and no other that writes to the same storage', () => {
+    expect(reportOf({ runs: [run(night(0), { error }), weeklyRun] }).jobs).toMatchObject([
+      { state: 'failed', lastRunS: night(0) },
+      { state: 'ok', lastRunS: weeklyRun.startS },
+    ])
+  })
+
+  test('a failed manual backup fails its guest, and no job', () => {
+    const manual = run(night(0) + HOUR_S, { error, vmids: [100], options: '100 --storage nas' })
+    expect(reportOf({ runs: [manual, run(night(0)), weeklyRun] })).toMatchObject({
+      guests: [{ state: 'failed' }, { state: 'ok' }],
+      jobs: [{ state: 'ok' }, { state: 'ok' }],
+    })
+  })
+
+  test('a job has failed if only the backup of a template has', () => {
+    const guests = [guest(100, 'pve1'), guest(101, 'pve1', { template: true })]
+    const lines = [
+      'INFO: starting new backup job: vzdump --all 1 --quiet 1 --storage nas',
+      'INFO: Finished Backup of VM 100 (1)',
+      `ERROR: Backup of VM 101 failed - ${error}`,
+    ]
+    const failed = { ...run(night(0), { error }), log: parseTaskLog(lines, true) }
+    expect(reportOf({ guests, runs: [failed, weeklyRun] }).jobs).toMatchObject([{ state: 'failed' }, { state: 'ok' }])
+  })
+})
+
 test('a month with migrations, new guests, restarts and a power failure at backup time raises no warning', () => {
   const jobs = [NIGHTLY, { ...OFFSITE, schedule: 'sat 03:00', vmids: [100] }]
   const runs: Task[] = []

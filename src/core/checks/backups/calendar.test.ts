@@ -1,6 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { type Calendar, computeLongestGapSeconds, findLastDueS, formatTimestamp, parseCalendar } from './calendar.ts'
+import {
+  type Calendar,
+  computeLongestGapSeconds,
+  findLastDueS,
+  findNextDueS,
+  formatTimestamp,
+  parseCalendar,
+} from './calendar.ts'
 
 /** Wednesday, 4 March 2026, 12:10 UTC. */
 const NOW_S = 1_772_626_200
@@ -91,4 +98,16 @@ test('a step that overflows into a day without runs does not skip the first run 
     '2026-03-02 00:00',
     '2026-03-02 20:00',
   ])
+})
+
+test.each([
+  ['02:00', 0, '2027-01-16T02:00'],
+  ['02:00', -3_600, '2027-01-15T03:00'],
+  ['02:00 UTC', -3_600, '2027-01-16T02:00'],
+  ['*/5', 0, '2027-01-15T02:05'],
+  ['*-15 02:00', 0, '2027-02-15T02:00'],
+])('after 02:00 UTC, the schedule %s with an offset of %i s is next due at %s', (schedule, offsetS, expected) => {
+  const calendar = parseCalendar(schedule)
+  const atS = Date.parse('2027-01-15T02:00Z') / 1000
+  expect(calendar && findNextDueS(calendar, atS, offsetS)).toBe(Date.parse(`${expected}Z`) / 1000)
 })

@@ -158,6 +158,15 @@ export function findLastDueS(calendar: Calendar, atS: number, offsetS: number): 
   return last.day * DAY_S + (last.timesS.findLast((timeS) => last.day * DAY_S + timeS <= localS) ?? 0) - shiftS
 }
 
+/** Returns the first time after `atS` at which the event is due. It searches at least a month ahead. */
+export function findNextDueS(calendar: Calendar, atS: number, offsetS: number): number | undefined {
+  const shiftS = calendar.isUtc ? 0 : offsetS
+  const localS = atS + shiftS
+  const { days } = getRuns(calendar, localS + DAYS_PER_BLOCK * DAY_S)
+  const next = days.find(({ day, timesS }) => day * DAY_S + (timesS.at(-1) ?? 0) > localS)
+  return next && next.day * DAY_S + (next.timesS.find((timeS) => next.day * DAY_S + timeS > localS) ?? 0) - shiftS
+}
+
 /**
  * Returns the longest gap between two runs of a schedule in about the last two years. Returns undefined if the schedule
  * is not valid, or was due on fewer than two days.

@@ -1,4 +1,7 @@
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, assert, expect, test } from 'vitest'
+import { previewAcknowledge } from '../../../../src/http/page/acknowledging.ts'
+import { buildBackupsView } from '../../../../src/http/views/backups.ts'
+import { listProblemViews } from '../../../../src/http/views/problems.ts'
 import { backupLogLines } from '../../../../src/lab/world/cluster/tasks.ts'
 import { hang } from '../episodes.ts'
 import { open } from '../guest-night.ts'
@@ -75,4 +78,37 @@ test('failures that a backup on another node has ended stay ended after a restar
   expect(listFailures()).toEqual([])
   failWiki()
   expect(await night.wait(4, () => listFailures().length === 1)).toBe(true)
+})
+
+test('several failed backups give their cause and advice once, and a template counts everywhere', async () => {
+  const night = await open({})
+  site = night.site
+  Object.assign(night.guest('wiki'), { template: true })
+  night.act('backup-fail', {})
+  await night.wait(3)
+  const { daemon } = site.watchdog
+  assert(daemon !== undefined)
+  const problem = listProblemViews(daemon).find(({ runbook }) => runbook === 'pvebackupfailed')
+  expect.soft(problem).toMatchObject({
+    title: '4 backups have failed',
+    detail:
+      'The last backup of webshop (100), postgres (101), wiki (102) and minecraft (103) failed: no space left on device. Check the backup task log.',
+  })
+  expect(buildBackupsView(daemon).guests).toMatchObject(
+    Array(4).fill({ state: 'failed', advice: 'Check the backup task log.' }),
+  )
+  const { will } = previewAcknowledge(daemon, problem?.alerts[0] ?? 0)
+  expect(will.join(' ')).not.toContain('restart')
+})
+
+test('a minute after its run, a daily job is next due on the following day', async () => {
+  site = new Site(THREE_NODES, 0)
+  const due = new Date(site.watchdog.machine.now().wallMs + 4 * MINUTE_MS)
+  site.cluster.backupJobs = [{ id: 'daily', schedule: `${due.getUTCHours()}:${due.getUTCMinutes()}`, storage: 'local' }]
+  await site.pass(4.5 * MINUTE_MS)
+  const { daemon } = site.watchdog
+  assert(daemon !== undefined)
+  const { jobs, guests } = buildBackupsView(daemon)
+  const hours = [jobs[0], guests[0]].map((each) => Math.round((each?.next?.inMs ?? 0) / (60 * MINUTE_MS)))
+  expect(hours).toEqual([24, 24])
 })
