@@ -1621,6 +1621,7 @@ paths:
                           enum: [ ok, running, waiting, failed, overdue, skipped, unknown, no-job, exempt ]
                           description: "`waiting`: not due yet; `skipped`: missed because the watchdog power-cycled, rebooted or shut down the host"
                         sentence: { description: "an explanation of the backup state, if needed", type: string }
+                        advice: { description: "the first step to take, if the backup needs attention", type: string }
                         lastGood: { description: the time of the last successful backup to any storage, $ref: "#/components/schemas/Past" }
                         next: { $ref: "#/components/schemas/Future" }
                         jobs:
@@ -3308,6 +3309,10 @@ paths:
                               type: string
                               enum: [ pending, checking, entering-maintenance, draining, upgrading, rebooting, booting, starting-guests, leaving-maintenance, returning-guests, observing, finished ]
                             since: { description: when the step began, $ref: "#/components/schemas/Past" }
+                            condition:
+                              description: "the state of the host if its step does not tell: during a power cycle, or after the run has stopped"
+                              type: string
+                              enum: [ power-cycling, not-back, booted, in-service ]
                             tookMs: { description: "how long the update took, once it has finished", type: number }
                             result:
                               type: string
@@ -3398,6 +3403,10 @@ paths:
                                 type: string
                                 enum: [ pending, checking, entering-maintenance, draining, upgrading, rebooting, booting, starting-guests, leaving-maintenance, returning-guests, observing, finished ]
                               since: { description: when the step began, $ref: "#/components/schemas/Past" }
+                              condition:
+                                description: "the state of the host if its step does not tell: during a power cycle, or after the run has stopped"
+                                type: string
+                                enum: [ power-cycling, not-back, booted, in-service ]
                               tookMs: { description: "how long the update took, once it has finished", type: number }
                               result:
                                 type: string
