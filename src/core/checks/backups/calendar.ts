@@ -162,8 +162,10 @@ export function findLastDueS(calendar: Calendar, atS: number, offsetS: number): 
 export function findNextDueS(calendar: Calendar, atS: number, offsetS: number): number | undefined {
   const shiftS = calendar.isUtc ? 0 : offsetS
   const localS = atS + shiftS
-  const { days } = getRuns(calendar, localS + DAYS_PER_BLOCK * DAY_S)
-  const next = days.find(({ day, timesS }) => day * DAY_S + (timesS.at(-1) ?? 0) > localS)
+  const findDay = (untilS: number) =>
+    getRuns(calendar, untilS).days.find(({ day, timesS }) => day * DAY_S + (timesS.at(-1) ?? 0) > localS)
+  // The next block replaces the cached one, so it is listed only if it is needed.
+  const next = findDay(localS) ?? findDay(localS + DAYS_PER_BLOCK * DAY_S)
   return next && next.day * DAY_S + (next.timesS.find((timeS) => next.day * DAY_S + timeS > localS) ?? 0) - shiftS
 }
 
