@@ -48,13 +48,17 @@ export function Notices(props: Props) {
           <li key={kind}>
             <details>
               <summary>
-                {problems[0]?.title} {problems[0]?.silenced && <span class="dim">(silenced)</span>}{' '}
+                {problems[0] && <NoticeTitle {...problems[0]} />}{' '}
                 {problems.length > 1 && <span class="dim">and {problems.length - 1} more like it</span>}
               </summary>
               <ul class="items">
                 {problems.map((problem) => (
                   <li key={problem.id}>
-                    {problems.length > 1 && <h3 class="summary">{problem.title}</h3>}
+                    {problems.length > 1 && (
+                      <h3 class="summary">
+                        <NoticeTitle {...problem} />
+                      </h3>
+                    )}
                     <ProblemBody problem={problem} />
                   </li>
                 ))}
@@ -64,6 +68,15 @@ export function Notices(props: Props) {
         ))}
       </ul>
     </Card>
+  )
+}
+
+function NoticeTitle({ title, silenced, acknowledgedBy }: ProblemRow) {
+  const mark = silenced ? 'silenced' : acknowledgedBy && 'acknowledged'
+  return (
+    <>
+      {title} {mark && <span class="dim">({mark})</span>}
+    </>
   )
 }
 
