@@ -23,6 +23,8 @@ export type RestartPreview = { readonly hold?: Hold; readonly warnings: readonly
 export type ChoicePreview = {
   readonly report: ApplicationReport
   readonly restarts: ReadonlyMap<string, RestartOutlook>
+  /** Sentences about the guest's other applications. */
+  readonly sideEffects: readonly string[]
 }
 
 /** Carries out what an operator chooses about the applications of a guest. */

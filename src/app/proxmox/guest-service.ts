@@ -85,6 +85,7 @@ export class GuestService {
       return {
         report: applications.describe(guest, choice),
         restarts: applications.createRestartPredictor()(guest, choice),
+        sideEffects: applications.describeSideEffects(guest, choice),
       }
     },
     getFirstScan: () => {

@@ -4,6 +4,7 @@ import type { LastReboots } from '../reboots/types.ts'
 import type { ApplicationReport, FirstScanProgress, RestartOutlook, SecureUrl } from '../state/features/applications.ts'
 import type { LossCause, RepairOutlook } from '../state/features/guest-repairs.ts'
 import type { GuestOutages, SignWait } from '../state/features/guests.ts'
+import type { State } from '../state/types.ts'
 import type { ClockStep, Instant } from '../time.ts'
 import type { GuestRun, GuestRuns } from './guest-runs.ts'
 import type { ClusterHost } from './host-matching.ts'
@@ -19,8 +20,11 @@ export interface ApplicationFacts {
   readonly firstScan: { getProgress(): FirstScanProgress | undefined }
   isInUse(): boolean
   describe(guest: GuestModel): ApplicationReport
-  /** Returns a function that predicts the restarts of a guest, by application. It returns none unless they are allowed. */
-  createRestartPredictor(): (guest: GuestModel) => ReadonlyMap<string, RestartOutlook>
+  /**
+   * Returns a function that predicts the restarts of a guest, by application. It returns none unless they are allowed. A
+   * preview passes the `state` that its order would leave.
+   */
+  createRestartPredictor(state?: State): (guest: GuestModel) => ReadonlyMap<string, RestartOutlook>
   /** Lists the guests that may have an application that is down or cannot be probed. Checks need to look at no others. */
   listTroubledIds(): readonly string[]
   listConfiguredVmids(): readonly number[]

@@ -85,6 +85,12 @@ export async function previewApplicationChoice(
   daemon: Daemon,
   request: ApplicationChoiceRequest,
 ): Promise<PreviewDetails> {
+  const preview = await previewOwnEffect(daemon, request)
+  const { sideEffects = [] } = daemon.applicationChoices?.()?.previewChoice(request, request.choice) ?? {}
+  return { ...preview, will: [...preview.will, ...sideEffects] }
+}
+
+async function previewOwnEffect(daemon: Daemon, request: ApplicationChoiceRequest): Promise<PreviewDetails> {
   const { choice } = request
   const view = findView(daemon, request)
   if (view === undefined) return refuseUnknownGuest(request)

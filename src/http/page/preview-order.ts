@@ -1,6 +1,7 @@
 import type { ActionPreview } from '../../api/page.ts'
 import { describeAffectedHost, describeAffectedOutlets, describeSwitchAction } from '../../api/text/actions.ts'
 import { describePowerRequests } from '../../api/text/power.ts'
+import { listNodeNamesForHosts } from '../../core/cluster/host-matching.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import type { GuardCode, Hold } from '../../core/codes.ts'
 import { formatDurationText } from '../../core/format.ts'
@@ -23,6 +24,7 @@ import { currentClusters } from '../views/cluster-models.ts'
 import { createViewContext, toHostView, type ViewContext } from '../views/hosts.ts'
 import { toRequestView } from '../views/power.ts'
 import { mapDefined } from '../views/timestamps.ts'
+import { describeRestartHolds } from './preview-holds.ts'
 
 /**
  * The action-specific parts of a preview. A hash of `facts` is used to detect changes between the preview and the
@@ -60,6 +62,8 @@ export function previewOrder(daemon: Daemon, order: OperatorRequest): PreviewDet
   return {
     will: [
       describeEffect(order) ?? response.sentence,
+      ...describeHeldWork(order, viewContext.state, clusters),
+      ...describeRestartHolds(clusters, draft.state),
       ...describePowerRequests(cancelledRequests.map((request) => toRequestView(request, viewContext.now))).map(
         (line) => `This cancels the request for ${line}.`,
       ),
@@ -104,6 +108,34 @@ function describeEffect(order: Exclude<OperatorRequest, SwitchOrderRequest>): st
     case 'accept-device':
     case 'postpone':
       return undefined
+  }
+}
+
+const HELD_WORK = 'the repairs of guests and services, updates and patching'
+
+/** A pause or maintenance holds back more than power cycles, if it covers a Proxmox node. */
+function describeHeldWork(order: OperatorRequest, state: State, clusters: readonly ClusterModel[]): string[] {
+  const coversNode = (target: string) =>
+    clusters.some(
+      ({ nodes }) => target === '*' || listNodeNamesForHosts([target], nodes, state.policy.hosts).length > 0,
+    )
+  switch (order.order) {
+    case 'pause':
+      return coversNode(order.target) ? [`The pause will also hold back ${HELD_WORK}.`] : []
+    case 'resume':
+      return coversNode(order.target) ? [`The pause will no longer hold back ${HELD_WORK}.`] : []
+    case 'maintenance':
+      return coversNode(order.host)
+        ? [`The maintenance will also hold back ${HELD_WORK}. No application in its guests will be reported meanwhile.`]
+        : []
+    case 'maintenance-end':
+      return coversNode(order.host)
+        ? [
+            `The maintenance will no longer hold back ${HELD_WORK}. The applications in its guests will be reported again.`,
+          ]
+        : []
+    default:
+      return []
   }
 }
 

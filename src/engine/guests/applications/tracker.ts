@@ -14,8 +14,10 @@ import { measureUptimeMs, type Surroundings } from '../../../core/guests/applica
 import { listWatched } from '../../../core/guests/applications/health.ts'
 import { followHistory } from '../../../core/guests/applications/history.ts'
 import { finishRecord, listLostRings } from '../../../core/guests/applications/migrated.ts'
+import { withName } from '../../../core/guests/applications/names.ts'
 import { predictRestart } from '../../../core/guests/applications/outlook.ts'
 import { endHistory, isInterrupted, type Span } from '../../../core/guests/applications/periods.ts'
+import { formatApplication } from '../../../core/guests/applications/ports.ts'
 import { buildApplicationReport } from '../../../core/guests/applications/report.ts'
 import {
   collectRestartEvidence,
@@ -26,6 +28,8 @@ import {
   type WatchedGuest,
 } from '../../../core/guests/applications/restart-evidence.ts'
 import { listSecureUrls } from '../../../core/guests/applications/secure-urls.ts'
+import { describeSideEffects } from '../../../core/guests/applications/side-effects.ts'
+import { findGlobalResetBlocker } from '../../../core/guests/recover.ts'
 import { failure } from '../../../core/result.ts'
 import {
   type ApplicationObservations,
@@ -43,6 +47,8 @@ import type { GuestTracker } from '../tracker.ts'
 import { FirstScan } from './first-scan.ts'
 
 const NO_OBSERVATIONS: ApplicationObservations = { health: {} }
+/** An order can end these holds between two rounds, so a prediction reads them from the state. */
+const HOLDS_OF_ORDERS = ['paused', 'dry-run']
 const NOT_LEADER = failure('not-leader', 'This instance is not the leader. Make the choice on the one that is.')
 const NOT_SAVED = failure(
   'store-unavailable',
@@ -161,16 +167,30 @@ export class ApplicationTracker implements ApplicationFacts {
     return { ...surroundings, failedGuests: listFailedGuests(guests, surroundings) }
   }
 
-  createRestartPredictor(): (guest: GuestModel, assumed?: ApplicationChoice) => ReadonlyMap<string, RestartOutlook> {
+  createRestartPredictor(
+    state = this.#deps.state(),
+  ): (guest: GuestModel, assumed?: ApplicationChoice) => ReadonlyMap<string, RestartOutlook> {
     let context: RestartContext | undefined
     return (guest, assumed) => {
       const watched = this.#assume(guest, assumed)
       if (!mayRestart(watched)) return new Map()
-      context ??= this.createRestartContext(this.getSurroundings())
+      context ??= this.createRestartContext({ ...this.getSurroundings(), state })
       const evidence = collectRestartEvidence(watched, context)
-      const hold = watched.observations.restartHold ?? this.#deps.findGlobalHold(context.toHoldTarget(guest))
+      const { restartHold } = watched.observations
+      const observed = HOLDS_OF_ORDERS.includes(restartHold?.code ?? '') ? undefined : restartHold
+      const hold = observed ?? findGlobalResetBlocker(state, context.toHoldTarget(guest), watched.now)
       return new Map(listWatched(watched).map(({ id }, index) => [id, predictRestart(evidence, index, hold)]))
     }
+  }
+
+  /** Says what a choice that has not been made yet would change for the guest's other applications. */
+  describeSideEffects(guest: GuestModel, choice: ApplicationChoice): string[] {
+    const watched = this.get(guest)
+    const others = listWatched(watched)
+      .filter(({ id }) => !('id' in choice) || id !== choice.id)
+      .map((each) => ({ id: each.id, title: formatApplication(withName(watched.record, each)) }))
+    const predict = this.createRestartPredictor()
+    return describeSideEffects(others, predict(guest), predict(guest, choice))
   }
 
   observe({ id }: GuestModel, changes: Partial<ApplicationObservations>): void {
@@ -258,9 +278,10 @@ export class ApplicationTracker implements ApplicationFacts {
     if (guest === undefined) return failure('not-found', `There is no guest ${id}.`)
     const result = applyChoice(this.get(guest), choice)
     if (!result.ok) return result
+    const sideEffects = this.describeSideEffects(guest, choice)
     if (!this.commit(guest, result.record)) return NOT_SAVED
     this.observe(guest, { checkedAt: undefined })
-    const sentence = `${by} ${result.clause} ${formatGuestName(guest)}.`
+    const sentence = [`${by} ${result.clause} ${formatGuestName(guest)}.`, ...sideEffects].join(' ')
     this.#vms.report(guest, { code: 'applications-changed', sentence })
     return { ok: true, sentence }
   }

@@ -3,7 +3,7 @@ import { answerApplications } from '../../../../src/engine/guests/applications/t
 import { buildApplicationList } from '../../../../src/http/page/application-rows.ts'
 import { buildPreview } from '../../../../src/http/page/preview.ts'
 import { deepTest } from '../../../support/sampling.ts'
-import { ask, CHECKED, open } from './night.ts'
+import { ask, CHECKED, OTHER_CHECKED, open } from './night.ts'
 
 async function listOutlooks(night): Promise<string[]> {
   const { guests } = await buildApplicationList(night.daemon())
@@ -122,4 +122,61 @@ test('the dialog of each choice says what the row says afterwards', async () => 
     sentences.add(sentence)
   }
   expect(sentences.size).toBeGreaterThanOrEqual(3)
+})
+
+test('a choice says if it changes whether another application restarts the guest', async () => {
+  const night = await open({}, { guest: { applications: [{ port: 8096 }, { port: 81 }] } })
+  for (const port of [8096, 81]) night.choose({ do: 'add', protocol: 'http', port, path: '/' })
+  await night.wait(2)
+  expect(night.choose({ do: 'stop-watching', id: '81' }).sentence).not.toContain('As a result')
+  night.choose({ do: 'allow-restart', isAllowed: true })
+  expect(night.choose({ do: 'watch', id: '81' }).sentence).toMatch(
+    /As a result, a failure of .*8096.* will restart the guest only if its other applications are down too\.$/,
+  )
+  const alone = /As a result, a failure of .*8096.* will be enough to restart the guest\.$/
+  const deletion = {
+    order: 'choose-application',
+    cluster: 'main',
+    guest: night.guest.id,
+    choice: { do: 'delete', id: '81' },
+  }
+  expect((await ask(night, (daemon) => buildPreview(daemon, deletion))).value.will.at(-1)).toMatch(alone)
+  expect(night.choose({ do: 'stop-watching', id: '81' }).sentence).toMatch(alone)
+})
+
+test.each([
+  [
+    { order: 'pause', target: '*', forMs: 3_600_000, reason: 'work' },
+    { order: 'resume', target: '*' },
+  ],
+  [
+    { order: 'pause', target: 'pve1', forMs: 3_600_000, reason: 'work' },
+    { order: 'resume', target: 'pve1' },
+  ],
+])('the dialogs of %j and of its end name the restart that it holds back', async (order, ending) => {
+  const night = await open({ guests: [{ ...CHECKED, restart: true }, OTHER_CHECKED] })
+  const preview = async (action) => (await ask(night, (daemon) => buildPreview(daemon, action))).value.will
+  await night.wait(3)
+  night.act('application-die')
+  await night.wait(8)
+  expect((await preview(order)).slice(1)).toEqual([
+    'The pause will also hold back the repairs of guests and services, updates and patching.',
+    'Meanwhile, a dead application will not restart minecraft (103).',
+    'That includes the restart that has been announced for minecraft (103).',
+  ])
+  await night.daemon().order({ ...order, by: 'anna' })
+  await night.wait(8)
+  expect(await preview(ending)).toContain('A dead application can then restart minecraft (103) again.')
+  await night.daemon().order({ ...ending, by: 'anna' })
+  expect(await listOutlooks(night)).toContain('Restarts guest, then rings')
+})
+
+test('the dialog of a maintenance says that it silences the applications on its node', async () => {
+  const night = await open({ guests: [CHECKED] })
+  const order = { order: 'maintenance', host: 'pve1', forMs: 3_600_000, reason: 'work' }
+  const { will } = (await ask(night, (daemon) => buildPreview(daemon, order))).value
+  expect(will.join(' ')).toContain('No application in its guests will be reported meanwhile.')
+  await night.daemon().order({ ...order, by: 'anna' })
+  await night.wait(2)
+  expect(await listOutlooks(night)).toEqual(['Silent'])
 })
