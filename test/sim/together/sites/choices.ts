@@ -1,7 +1,7 @@
 import type { Guest } from '../../../../src/lab/world/index.ts'
 
-/** `rings` is undefined until the owner has decided. */
-export type Choice = { readonly rings?: boolean; readonly isWatched: boolean }
+/** `rings` is undefined until the owner has decided. `mayBeOff` allows an hour, which is longer than a night of presses. */
+export type Choice = { readonly rings?: boolean; readonly isWatched: boolean; readonly mayBeOff?: boolean }
 
 /** An acknowledgement, silence, mute or ignored alert, with the nodes and guests that it is about. */
 export type Hush = { readonly kind: string; readonly names: readonly string[] }
@@ -24,9 +24,13 @@ export class Choices {
     this.#byApplication.set(`${guest.name}:${port}`, { ...this.of(guest, port), ...change })
   }
 
+  isReported(guest: Guest, port: number): boolean {
+    const { isWatched, mayBeOff } = this.of(guest, port)
+    return isWatched && !mayBeOff
+  }
+
   rings(guest: Guest, port: number): boolean {
-    const { rings, isWatched } = this.of(guest, port)
-    return rings === true && isWatched
+    return this.of(guest, port).rings === true && this.isReported(guest, port)
   }
 
   hush(hush: Hush): void {

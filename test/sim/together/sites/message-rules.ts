@@ -276,7 +276,7 @@ export class MessageRules {
       }
     }
     for (const guest of cluster.guests) {
-      if (!listDeadPorts(guest).some((port) => chronicle.choices.of(guest, port).isWatched)) continue
+      if (!listDeadPorts(guest).some((port) => chronicle.choices.isReported(guest, port))) continue
       const subject = `the application of ${guest.name}`
       faults.push({
         subject,

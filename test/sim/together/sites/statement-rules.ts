@@ -13,7 +13,7 @@ export const LAG_MS = 3 * MINUTE_MS
 
 /** What a message can say about guests and nodes. The first group has their names. */
 const STATEMENTS = {
-  down: /^(?:.*, but )?(.+?) (?:is|are) (?:(?:still |shut )?down|dead)\b/,
+  down: /^(?:.*, but )?(.+?) (?:is|are) (?:(?:still |shut )?down|dead)\b(?! or in maintenance)/,
   running: /^(.+?) (?:is|are) (?:back\b|up\b|running again)/,
   moved: /^HA moved (.+)/,
   movable: /^(.+?) (?:is|are) down until HA moves/,
@@ -67,10 +67,13 @@ export class StatementRules {
       const isDown = absence !== undefined
       if (!isDown) this.#leftOff.delete(name)
       const isUnreachable = this.#isUnreachable(subject)
+      const answering =
+        'vmid' in subject && !isDown && subject.applications?.some((each) => !findOwnFailure(subject, each))
       const truths = {
         down: isDown || isUnreachable,
         running: !isDown,
-        answering: 'vmid' in subject && !isDown && subject.applications?.some((each) => !findOwnFailure(subject, each)),
+        answering,
+        'answering or excused': answering || ('vmid' in subject && this.#isExcused(subject)),
         'stopped on purpose': absence?.by === 'owner' || absence?.by === 'watchdog',
         ...('vmid' in subject && this.#describeGuest(subject, isDown, isUnreachable)),
       }
@@ -111,7 +114,12 @@ export class StatementRules {
       }
       for (const pattern of alert.status === 'resolved' ? ANSWERING : [])
         for (const id of pattern.exec(sentence)?.[1]?.match(/\d+(?=\))/g) ?? [])
-          this.#checkStatement('answering', nameOf(id), sentence, time.nowMs)
+          this.#checkStatement(
+            /no longer reported/.test(sentence) ? 'answering or excused' : 'answering',
+            nameOf(id),
+            sentence,
+            time.nowMs,
+          )
       for (const [statement, pattern] of Object.entries(IMPLICATIONS))
         if (titleNode !== undefined && pattern.test(sentence))
           this.#checkStatement(statement, /pve\d/.exec(sentence)?.[0] ?? titleNode, sentence, asOfMs)
@@ -128,6 +136,12 @@ export class StatementRules {
     if (statement === 'left off' && !this.#chronicle.isResumeDue) this.#leftOff.set(name, sentence)
     if ((this.#trueAtMs.get(`${statement} ${name}`) ?? Number.NEGATIVE_INFINITY) < asOfMs - LAG_MS)
       this.#report('untrue', name, `"${sentence}", but ${name} was not ${statement}`)
+  }
+
+  /** An application that its owner has stopped watching, or that may be off, is no longer reported although it is dead. */
+  #isExcused(guest: Guest): boolean {
+    const { choices } = this.#chronicle
+    return guest.applications?.length > 0 && !guest.applications.some(({ port }) => choices.isReported(guest, port))
   }
 
   /** From outside, a node that has lost its network is down. So are its guests, unless another node or one of them is heard. */

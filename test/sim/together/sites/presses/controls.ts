@@ -8,7 +8,7 @@ export const PROPOSED_DURATION_MS = 60 * MINUTE_MS
 
 /** What a button stands under. */
 export type Target = {
-  /** The nodes and guests that its row names, or the guest of its screen. */
+  /** The nodes and guests that its row names, or the guest or node of its screen. */
   readonly names: readonly string[]
   /** The guests among them, or all guests if it names none. */
   readonly guests: readonly Guest[]
@@ -58,6 +58,8 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   'Watch again': { label: /^Watch again$/, undo: 'Stop watching', teach: choose({ isWatched: true }) },
   'Mark as essential': { label: /^Mark as essential$/, undo: 'Mark as not essential' },
   'Mark as not essential': { label: /^Mark as not essential$/, undo: 'Mark as essential' },
+  'May be off': { label: /^May be off for an hour$/, undo: 'May not be off', teach: choose({ mayBeOff: true }) },
+  'May not be off': { label: /^May be off for six minutes$/, undo: 'May be off', teach: choose({ mayBeOff: false }) },
   'Let them ring': { label: /^Let them ring$/, teach: letUndecidedRing },
   'Allow restarts': {
     label: /^Allow restarts$/,
@@ -89,5 +91,15 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     teach: (chronicle, _target, nowMs) => (chronicle.pausedUntilMs = nowMs + PROPOSED_DURATION_MS),
   },
   Resume: { label: /^Resume$/, teach: (chronicle) => (chronicle.pausedUntilMs = 0) },
+  'Start maintenance': {
+    label: /^Start maintenance$/,
+    undo: 'End maintenance',
+    teach: ({ maintenanceUntilMs }, { names: [node = ''] }, nowMs) =>
+      maintenanceUntilMs.set(node, nowMs + PROPOSED_DURATION_MS),
+  },
+  'End maintenance': {
+    label: /^End maintenance$/,
+    teach: ({ maintenanceUntilMs }, { names: [node = ''] }) => maintenanceUntilMs.delete(node),
+  },
   Postpone: { label: /^Postpone$/ },
 }

@@ -8,30 +8,66 @@ import { Faults } from '../faults.ts'
 import type { Finding } from '../findings.ts'
 import { DNS_PORT } from '../mini-pc.ts'
 import { playStory, type Records } from '../night.ts'
-import { pickWeighted, type SiteSpec } from '../traits.ts'
+import type { SiteSpec } from '../traits.ts'
 import { Countdowns } from './countdowns.ts'
 import { checkComeback, checkOutlook, checkSilences } from './failure-rules.ts'
 import { type PressFinding, Verdicts } from './findings.ts'
 import { checkPress, checkUndo, hasUndo } from './press-rules.ts'
-import { Presser } from './presser.ts'
+import { type Press, Presser } from './presser.ts'
 import { readApplications, readScreen } from './screens.ts'
 
 /** The watchdog has to find these applications. */
 const PORTS_BY_GUEST: Readonly<Record<string, readonly number[]>> = { minecraft: [8096], postgres: [80, DNS_PORT] }
+const FAILING_NODE = 'pve3'
 const DISCOVERY_MS = 6 * MINUTE_MS
 const READING_INTERVAL_MS = 30_000
 const CALM_PRESS_COUNT = 4
 const LATER_PRESS_COUNT = 3
 const UNDO_CHANCE = 0.4
+/** The rows show the effects of a maintenance only after the next round of probes. */
+const ROUND_MS = 90_000
 
-// The numbers are the weights of the failures.
+/** Random presses would seldom meet these buttons while they matter, so the owner begins with one of them. */
+const FIRST_REACTIONS: Readonly<Record<string, readonly string[]>> = {
+  'application dies': ['Restart guest', 'Acknowledge', 'Silence'],
+  'application fails for good': ['Restart guest', 'Acknowledge', 'Ignore', 'Silence'],
+  blackout: ['Postpone'],
+  'blackout and silent UPS': ['Postpone', 'Acknowledge'],
+  hang: ['Acknowledge', 'Acknowledge', 'Silence'],
+  'disk fails': ['Acknowledge', 'Ignore'],
+}
+/** Random presses alone would seldom leave an application so that its failure is reported, or restarts its guest. */
+const PREPARATIONS = [
+  'Watch again',
+  'May not be off',
+  'Unmute',
+  'Let it ring',
+  'Allow restarts',
+  'Mark as essential',
+  'Resume',
+]
+/** These stop an announced restart, whose countdown has to end with that. */
+const INTERVENTIONS = ['Pause', 'Pause', 'Start maintenance', 'Cancel the restart']
+const INTERVENTION_CHANCE = 0.35
+/** This long after an application has died, the restart of its guest is counting down. */
+const ANNOUNCED_MINUTES = 9
+
+// The seeds take these failures in turn, so that a few seeds meet all of them.
 const ONE_NODE = {
   spec: { nodes: '1' },
-  failures: { 'application dies': 5, 'application fails for good': 4, 'guest killed': 1 },
+  failures: [
+    'application dies',
+    'application fails for good',
+    'application dies',
+    'application fails for good',
+    'application dies',
+    'application fails for good',
+    'guest killed',
+  ],
 } as const
 const CLUSTER = {
   spec: { nodes: '3', upses: 'one', outlets: 'none' },
-  failures: { blackout: 3, 'blackout and silent UPS': 2, hang: 3, 'application dies': 1, 'disk fails': 1 },
+  failures: ['blackout', 'hang', 'blackout and silent UPS', 'disk fails', 'hang', 'application dies', 'blackout'],
 } as const
 
 export type PressedNight = {
@@ -49,11 +85,11 @@ export type PressedNight = {
 export async function playPresses(seed: number): Promise<PressedNight> {
   // A cluster costs three times as much as a node.
   const { spec, failures } = seed % 3 === 0 ? CLUSTER : ONE_NODE
+  const failure = failures[(spec === CLUSTER.spec ? seed / 3 : seed) % failures.length]
   const random = seededRandom(seed)
   const verdicts = new Verdicts()
   const { findings, diary } = await playStory({ site: spec, episodes: [] }, furnish, {
-    afterEpisodes: (site, records) =>
-      new Evening(site, spec, records, random, verdicts).play(pickWeighted(random, failures)),
+    afterEpisodes: (site, records) => new Evening(site, spec, records, random, verdicts).play(failure),
   })
   const steps = diary.filter((line) => /^\S+ (?:PERSON|EPISODE) /.test(line))
   return { findings: verdicts.findings, judged: findings, checked: verdicts.checked, steps, diary }
@@ -71,8 +107,16 @@ function furnish({ cluster, nodes }: Site): void {
   }
 }
 
-/** Judges what a row said about a failure, from that failure until `toMs`. */
-type CheckForecast = (toMs: number) => void
+/** Lists the minutes that may pass before the owner reacts. A short wait meets a countdown, and a long one tests a row's promise. */
+function listWaits(failure: string, said = ''): number[] {
+  if (failure === 'guest killed') return [2, 15, 15]
+  if (!failure.startsWith('application')) return [2, 4, 4, 15]
+  if (!said.startsWith('Restarts guest')) return [8, 11, 15]
+  return failure === 'application dies' ? [11, 15, 15] : [15, 32, 32]
+}
+
+/** What a row said about a failure. `check` judges that from the failure until `toMs`. */
+type Prediction = { readonly said: string; readonly check: (toMs: number) => void }
 
 class Evening {
   readonly #site: Site
@@ -100,20 +144,27 @@ class Evening {
     const site = this.#site
     const { presses } = this.#presser
     const ownScreen = `#/guest/${this.#guest.vmid}`
+    const hostScreen = `#/hosts/${failure === 'hang' ? FAILING_NODE : this.#guest.node}`
     await site.pass(DISCOVERY_MS)
+    // With restarts, a press on one row can change others.
+    if (this.#random() < 0.5) await this.#pressOn(ownScreen, 'Allow restarts')
     for (let count = 0; count < CALM_PRESS_COUNT; count += 1) {
-      await this.#pressOn(this.#pick([ownScreen, ownScreen, '#/applications', '#/applications', '#/']))
+      const address = this.#pick([ownScreen, ownScreen, '#/applications', '#/applications', '#/'])
+      await this.#pressAndMaybeUndo(this.#random() < 0.08 ? hostScreen : address)
       await site.pass(READING_INTERVAL_MS)
     }
     if (failure.startsWith('application')) await this.#prepareRestart(ownScreen)
+    if (presses.some(({ control }) => control === 'Start maintenance')) await site.pass(ROUND_MS)
 
     const calmCount = presses.length
-    const checkForecast = await this.#fail(failure)
-    // An early press meets a countdown, and a late one leaves time for what the row has promised.
-    await this.#watch(this.#pick(failure.startsWith('application') ? [8, 11, 15, 15, 32] : [2, 4, 15]))
-    checkForecast?.(site.time.nowMs)
+    const prediction = await this.#fail(failure)
+    const intervenes = prediction?.said.startsWith('Restarts guest') && this.#random() < INTERVENTION_CHANCE
+    await this.#watch(intervenes ? ANNOUNCED_MINUTES : this.#pick(listWaits(failure, prediction?.said)))
+    prediction?.check(site.time.nowMs)
+    if (intervenes) await this.#intervene(hostScreen)
+    else await this.#react(failure)
     for (let count = 0; count < LATER_PRESS_COUNT; count += 1) {
-      await this.#pressOn(this.#pick(['#/', '#/', '#/', '#/alerts', ownScreen]))
+      await this.#pressAndMaybeUndo(this.#pick(['#/', '#/', '#/', '#/alerts', '#/alerts', ownScreen]))
       await this.#watch(this.#pick([0.5, 1, 3]))
     }
     await this.#watch(6)
@@ -128,23 +179,40 @@ class Evening {
   }
 
   /** Draws the control before its row, so that a rare control is pressed as often as one that every row has. */
-  async #pressOn(address: string, wanted?: string): Promise<void> {
+  async #pressOn(address: string, wanted?: string): Promise<Press | undefined> {
     const press = await this.#presser.press(address, (shown) => {
       const control = wanted ?? this.#pick([...new Set(shown.map((button) => button.control))])
       return this.#pick(shown.filter((button) => button.control === control))
     })
-    if (press === undefined) return
-    checkPress(press, this.#verdicts)
-    if (wanted || !hasUndo(press) || this.#random() >= UNDO_CHANCE) return
+    if (press !== undefined) checkPress(press, this.#verdicts)
+    return press
+  }
+
+  async #pressAndMaybeUndo(address: string, wanted?: string): Promise<void> {
+    const press = await this.#pressOn(address, wanted)
+    if (press === undefined || !hasUndo(press) || this.#random() >= UNDO_CHANCE) return
     const undo = await this.#presser.undo(press)
     if (undo !== undefined) checkPress(undo, this.#verdicts)
     checkUndo(press, undo, this.#verdicts)
   }
 
-  /** Random presses alone would seldom leave an application so that its failure is reported, or restarts its guest. */
   async #prepareRestart(ownScreen: string): Promise<void> {
-    for (const control of ['Watch again', 'Unmute', 'Allow restarts', 'Mark as essential', 'Resume'])
+    for (const control of PREPARATIONS)
       if (this.#random() < 0.7) await this.#pressOn(control === 'Resume' ? '#/' : ownScreen, control)
+  }
+
+  async #react(failure: string): Promise<void> {
+    const controls = FIRST_REACTIONS[failure]
+    if (controls === undefined) return
+    await this.#pressAndMaybeUndo('#/', this.#pick(controls))
+    await this.#watch(0.5)
+  }
+
+  /** No press follows until the announced time has passed, because a press ends what a countdown has promised. */
+  async #intervene(hostScreen: string): Promise<void> {
+    const control = this.#pick(INTERVENTIONS)
+    await this.#pressOn(control === 'Start maintenance' ? hostScreen : '#/', control)
+    await this.#watch(6)
   }
 
   async #watch(minutes: number): Promise<void> {
@@ -163,10 +231,10 @@ class Evening {
     return this.#presser.presses.some(({ control }) => control === 'Allow restarts')
   }
 
-  async #fail(failure: string): Promise<CheckForecast | undefined> {
+  async #fail(failure: string): Promise<Prediction | undefined> {
     if (failure.startsWith('application')) return this.#killApplication(failure === 'application dies')
     if (failure === 'guest killed') return this.#killGuest()
-    if (failure === 'hang' || failure === 'disk fails') this.#begin([0, failure, 'pve3'])
+    if (failure === 'hang' || failure === 'disk fails') this.#begin([0, failure, FAILING_NODE])
     else this.#begin([0, 'blackout', '', 20])
     if (failure !== 'blackout and silent UPS') return undefined
     await this.#site.pass(MINUTE_MS)
@@ -184,21 +252,24 @@ class Evening {
     void Promise.resolve(this.#faults.play(episode)).then(noteTime)
   }
 
-  async #killApplication(isCurable: boolean): Promise<CheckForecast> {
+  async #killApplication(isCurable: boolean): Promise<Prediction> {
     const [site, guest] = [this.#site, this.#guest]
     const { chronicle } = this.#records
     const { port } = this.#pick(guest.applications)
-    const said = (await readApplications(site)).get(`port ${port} of ${guest.name}`)?.outlook
-    assert(said, `Applications has no row for port ${port} of ${guest.name}.`)
+    const row = (await readApplications(site)).get(`port ${port} of ${guest.name}`)
+    assert(row, `Applications has no row for port ${port} of ${guest.name}.`)
+    const said = row.mayBeOff ? 'Silent for an hour' : row.outlook
     const fromMs = site.time.nowMs
     site.note(`EPISODE port ${port} of ${guest.name} dies${isCurable ? '' : ' for good'}, and its row says "${said}"`)
     chronicle.episodeTimesMs.push(fromMs)
     const death = { kind: 'application-die', guest: guest.name, port, survivesRestart: !isCurable } as const
     assert(chronicle.as('fault', () => site.act(death)))
-    return (toMs) => checkOutlook({ guest, said, fromMs, toMs }, isCurable, this.#records, this.#verdicts)
+    const check = (toMs: number) =>
+      checkOutlook({ guest, said, fromMs, toMs }, isCurable, this.#records, this.#verdicts)
+    return { said, check }
   }
 
-  async #killGuest(): Promise<CheckForecast> {
+  async #killGuest(): Promise<Prediction> {
     const [site, guest] = [this.#site, this.#guest]
     const said = await readScreen(
       site,
@@ -208,6 +279,6 @@ class Evening {
     assert(said, `The screen of ${guest.name} does not say whether it would be brought back.`)
     const fromMs = site.time.nowMs
     this.#begin([0, 'guest killed', guest.name])
-    return (toMs) => checkComeback({ guest, said, fromMs, toMs }, this.#records, this.#verdicts)
+    return { said, check: (toMs) => checkComeback({ guest, said, fromMs, toMs }, this.#records, this.#verdicts) }
   }
 }

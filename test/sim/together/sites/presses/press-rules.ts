@@ -30,8 +30,7 @@ const describeOutlook = ({ key, from, to }: Change<ApplicationRow>) =>
 const describeMarks = ({ from, to }: Change<MarkedRow>) => `"${from.title}" from "${from.marks}" to "${to.marks}"`
 
 /** A count may include rows that show no change, such as those of a muted guest. */
-const hasCount = (text: string, count: number, noun: string) =>
-  Number(new RegExp(`\\b(\\d+) (?:\\w+ )?${noun}`).exec(text)?.[1]) >= count
+const countsApplications = (text: string, count: number) => Number(/\b(\d+) applications?\b/.exec(text)?.[1]) >= count
 
 /** Rule 2, and the event of rule 4. A press without a dialog has to name its further effects in its reply. */
 export function checkPress(press: Press, verdicts: Verdicts): void {
@@ -39,12 +38,11 @@ export function checkPress(press: Press, verdicts: Verdicts): void {
   const said = dialog ?? reply
   const outlooks = listOutlookChanges(before, after)
   for (const change of outlooks) {
-    const isNamed = namesApplication(press, change.from) || hasCount(said, outlooks.length, 'application')
+    const isNamed = namesApplication(press, change.from) || countsApplications(said, outlooks.length)
     verdicts.check(isNamed, 'outlook not named', control, `It changed ${describeOutlook(change)}, but said "${said}".`)
   }
-  const alerts = listMarkChanges(before.alerts, after.alerts)
-  for (const change of alerts) {
-    const isNamed = namesAlert(press, change.from) || hasCount(said, alerts.length, 'alert')
+  for (const change of listMarkChanges(before.alerts, after.alerts)) {
+    const isNamed = namesAlert(press, change.from)
     verdicts.check(isNamed, 'alert not named', control, `It changed ${describeMarks(change)}, but said "${said}".`)
   }
   if (!isDone) return
@@ -57,20 +55,19 @@ export function checkPress(press: Press, verdicts: Verdicts): void {
   verdicts.check(hasEvent, 'no event', control, 'Events has no new line that names the owner.')
 }
 
-function namesApplication({ control, target, dialog, reply }: Press, { guest, port }: ApplicationRow): boolean {
+function namesApplication({ target, dialog, reply }: Press, { guest, port }: ApplicationRow): boolean {
   const said = dialog ?? reply
-  if (control === 'Pause' || control === 'Resume') return /\b(?:guests?|applications?)\b/.test(said)
   if (target.port === undefined) return word(guest).test(said)
   const isOwnRow = target.port === port && target.names[0] === guest
-  return isOwnRow || new RegExp(`\\b${port}\\b|other applications?`).test(said)
+  return isOwnRow || new RegExp(`\\bport ${port}\\b`).test(said)
 }
 
 const omitCluster = (text: string) => text.replaceAll(' in cluster main', '')
 
-/** A mute or a silence covers a whole node or guest, so its name will do. Other presses have to quote the alert. */
+/** A mute covers a whole guest, so its name will do. Other presses have to quote the alert, and no night has too many for that. */
 function namesAlert({ control, target, dialog, reply }: Press, { title }: MarkedRow): boolean {
   const said = omitCluster(dialog ?? reply)
-  const coversSubject = /mute|silence/i.test(control)
+  const coversSubject = /mute/i.test(control)
   const isAbout = (name: string) => word(name).test(title) && word(name).test(said)
   return said.includes(omitCluster(title).replace(/\.$/, '')) || (coversSubject && target.names.some(isAbout))
 }

@@ -87,14 +87,18 @@ export class Presser {
   }
 
   #listButtons(tab: Tab, address: string): Button[] {
-    const { guests } = this.#site.cluster
+    const { guests, nodes } = this.#site.cluster
     const ownGuest = guests.find(({ vmid }) => address === `#/guest/${vmid}`)
+    const ownNode = nodes.find(({ name }) => address === `#/hosts/${name}`)
+    const subject = ownGuest ?? ownNode
     return tab.main.all('button').flatMap((element) => {
       const control = findControl(element)
       // The dialog of this button asks for which guests, so the owner allows restarts on each guest's screen.
       if (control === undefined || (control === 'Allow restarts' && ownGuest === undefined)) return []
+      // The judge knows only the pause of all hosts.
+      if (ownNode !== undefined && (control === 'Pause' || control === 'Resume')) return []
       const row = control === 'Let them ring' ? undefined : element.closest('li', '.lead')
-      const names = ownGuest ? [ownGuest.name] : listNames(this.#site, row?.text ?? '')
+      const names = subject ? [subject.name] : listNames(this.#site, row?.text ?? '')
       const isChoice = row?.matches('.application') || control === 'Stop watching'
       const named = guests.filter(({ name }) => names.length === 0 || names.includes(name))
       return { element, control, target: { names, guests: named, port: row && isChoice ? readPort(row) : undefined } }

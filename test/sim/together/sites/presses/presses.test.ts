@@ -4,12 +4,12 @@ import { describeFinding } from '../findings.ts'
 import { onEveryCore } from '../player.ts'
 import { parseSeeds } from '../seeds.ts'
 import { describePressFinding, PRESS_RULES } from './findings.ts'
-import { findKnownFailure, KNOWN_PRESS_FAILURES } from './known-failures.ts'
 import type { PressedNight } from './night.ts'
+import { USUAL_SEEDS } from './seeds.ts'
 
 /** `PRESS_SEEDS=100-120` or `PRESS_SEEDS=7,31-33` selects other seeds. */
 const CHOSEN = process.env.PRESS_SEEDS
-const SEEDS = parseSeeds('PRESS_SEEDS', CHOSEN ?? '1-20')
+const SEEDS = parseSeeds('PRESS_SEEDS', CHOSEN ?? USUAL_SEEDS)
 const TIMEOUT_PER_NIGHT_MS = 120_000
 
 const nights = new Map<number, PressedNight>()
@@ -23,22 +23,13 @@ const listChecks = () => [...nights.values()].flatMap(({ checked }) => checked)
 
 function summarize(): string[] {
   const checks = listChecks()
-  return [
-    ...Object.keys(PRESS_RULES).map(
-      (kind) => `Checked for "${kind}": ${checks.filter((each) => each === kind).length}`,
-    ),
-    ...KNOWN_PRESS_FAILURES.map((known) => {
-      const seeds = SEEDS.filter((seed) => nights.get(seed)?.findings.some((each) => findKnownFailure(each) === known))
-      return `Known failure, ${known.title}: ${seeds.join(', ') || 'no seed'}`
-    }),
-  ]
+  return Object.keys(PRESS_RULES).map(
+    (kind) => `Checked for "${kind}": ${checks.filter((each) => each === kind).length}`,
+  )
 }
 
 function describeFailure(seed: number, { findings, judged, steps, diary }: PressedNight): string {
-  const broken = [
-    ...findings.filter((finding) => findKnownFailure(finding) === undefined).map(describePressFinding),
-    ...judged.filter(isNew).map(describeFinding),
-  ]
+  const broken = [...findings.map(describePressFinding), ...judged.filter(isNew).map(describeFinding)]
   if (broken.length === 0) return ''
   return [`PRESS_SEEDS=${seed} breaks:`, ...broken, '', ...(process.env.DIARY ? diary : steps)].join('\n')
 }

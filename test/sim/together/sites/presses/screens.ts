@@ -12,6 +12,8 @@ export type ApplicationRow = {
   readonly state: string
   /** The column "If it fails". */
   readonly outlook: string
+  /** Whether its notes say that it may be off for a while. */
+  readonly mayBeOff: boolean
 }
 
 /** An alert or a problem. Its marks say whether it is acknowledged, silenced or ignored. */
@@ -62,7 +64,7 @@ function readApplication(site: Site, line: Element): ApplicationRow {
   const outlook = line.find('.application-outlook')?.find('span')?.text
   const state = line.find('.badge')?.text
   assert(guest && outlook && state, `The row "${line.text}" cannot be read.`)
-  return { guest, port: readPort(line), state, outlook }
+  return { guest, port: readPort(line), state, outlook, mayBeOff: /may be off for/.test(line.text) }
 }
 
 export function readPort(line: Element): number {
