@@ -6,15 +6,16 @@ type Restarts = Pick<ApplicationReport, 'restartHold'> & { readonly restart?: Pi
 
 /**
  * Returns the choice that applies to a failure. An undecided application warns, because it may have been removed. It rings
- * only if `restarts` shows that restarting its guest has not helped.
+ * only if `restarts` shows that restarting its guest has not helped, or waits for a button that cannot be heard.
  */
 export function readChoice(
   { choice, isIgnored }: Pick<Application, 'choice' | 'isIgnored'>,
   { restart, restartHold }: Restarts = {},
 ): RingChoice | 'unwatched' {
   if (isIgnored) return 'unwatched'
-  const haveRestartsFailed = restart?.stage === 'failed' || restartHold?.code === 'daily-budget'
-  return choice === 'undecided' && haveRestartsFailed ? 'ring' : choice
+  const isBeyondRestarts =
+    restart?.stage === 'failed' || restartHold?.code === 'daily-budget' || restartHold?.code === 'unheard'
+  return choice === 'undecided' && isBeyondRestarts ? 'ring' : choice
 }
 
 export const isLetRing = (application: Application) => readChoice(application) === 'ring'

@@ -136,13 +136,15 @@ function followAnnouncement(
       : { action: 'fail', sentence }
   }
   const noticeMs = Math.min(announcedForMs, Math.abs(now.wallMs - announcement.sentMs))
+  const heardMs = Math.min(noticeMs, announcement.heardForMs ?? noticeMs)
   if (hold !== undefined && noticeMs >= NOTICE_MS) {
-    const limitMs = isBeingProvenAgain(evidence, hold) ? EVIDENCE_LIMIT_MS : NOTICE_MS + HOLD_LIMIT_MS
-    return { action: noticeMs < limitMs ? 'hold' : 'withdraw', hold }
+    const mayWait = isBeingProvenAgain(evidence, hold)
+      ? noticeMs < EVIDENCE_LIMIT_MS
+      : heardMs < NOTICE_MS + HOLD_LIMIT_MS
+    return { action: mayWait ? 'hold' : 'withdraw', hold }
   }
   // This wait needs no limit, because the application rings at its usual deadline.
   if (announcement.isUnheard) return { action: 'hold', hold: UNHEARD }
-  const heardMs = Math.min(noticeMs, announcement.heardForMs ?? noticeMs)
   if (heardMs >= NOTICE_MS) return { action: 'restart' }
   return { action: 'wait', wait: hold === undefined ? { dueMs: now.wallMs + NOTICE_MS - heardMs } : { hold } }
 }

@@ -76,3 +76,21 @@ test('a press on "Reset VM" is followed by no sound', async () => {
   await wait(3)
   expect(phone.posts.slice(count).flatMap(({ isSilent, title }) => (isSilent ? [] : title))).toEqual([])
 })
+
+test('one of two channels that is not heard holds a restart, and an undecided application then rings', async () => {
+  const phones = {}
+  const prepare = (site) => Object.assign(phones, { lost: new Phone(site, 'telegram'), ntfy: new Phone(site, 'ntfy') })
+  const { act, wait, choose, requests } = await open({ discover: true }, { prepare, sections: { channels: CHANNELS } })
+  await wait(1)
+  choose({ do: 'allow-restart', isAllowed: true })
+  await wait(3)
+  act('application-die')
+  await wait(10, () => phones.lost.buttons.length > 0)
+  await wait(1)
+  phones.lost.readFailure = { sentence: 'No route.' }
+  await wait(25)
+  expect(requests()).toEqual([])
+  expect(phones.ntfy.rings).toMatchObject([
+    { text: expect.stringContaining('cannot tell now whether you have pressed') },
+  ])
+})
