@@ -117,7 +117,7 @@ export class AlertService {
       minuteOfDay,
       heartbeatsIn: this.#incomingHeartbeats,
       heartbeatsOut: () => this.#outgoingHeartbeats.status(),
-      onOrder: (sentence) => deps.dispatch({ kind: 'noted', code: 'alert-order', sentence }),
+      onOrder: (sentence, subject) => deps.dispatch({ kind: 'noted', code: 'alert-order', sentence, ...subject }),
       onObservation: (observation) => this.#handleObservation(observation),
       log,
       ...buildDeliverySettings(configuration, this.#withRecording(senders), deps.pageUrl),

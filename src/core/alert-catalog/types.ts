@@ -144,6 +144,8 @@ export type SilencedProblem = {
   readonly host?: string
   /** The guests, such as `main/lxc/105`, whose dead applications only an announced restart has reported so far. */
   readonly announcedGuests: readonly string[]
+  /** Set if a power failure was calling its owner to bring the site back. Any other such call is not covered. */
+  readonly knownCall?: string
 }
 
 /** `alerts` has the labels of the alerts that report the risk. */

@@ -49,12 +49,20 @@ export function listProblems(
   return problems.sort((a, b) => rankProblem(b) - rankProblem(a) || a.sinceMs - b.sinceMs)
 }
 
-/** Groups the current alerts by cause, with one group for each problem of the list. */
-export function groupAlerts(
+/** Returns the listed problem of an alert, with the site and the causes that the list was built from. */
+export function findListedGroup(
   stored: ProblemContext,
   firing: readonly Incident[],
-  isIgnored: (labels: Labels) => boolean,
+  silences: readonly Silence[],
+  alertId: number,
 ) {
+  const { site, causes, groups } = groupAlerts(stored, firing, createIgnoreFilter(silences))
+  const group = groups.find(({ members }) => members.some(({ alert }) => alert.id === alertId))
+  return group && { ...group, site, causes }
+}
+
+/** Groups the current alerts by cause, with one group for each problem of the list. */
+function groupAlerts(stored: ProblemContext, firing: readonly Incident[], isIgnored: (labels: Labels) => boolean) {
   const allAlerts = listCurrentAlerts(stored, firing)
   const site = { ...stored, down: followDown(stored, allAlerts, stored.down) }
   const alerts = allAlerts.filter(({ labels }) => !isIgnored(labels)).map(withListedWords)

@@ -527,7 +527,7 @@ export class AlertPath implements Alerting {
         this.#mutingSweep.schedule(offset)
         this.#dispatcher.wake()
       },
-      recordOrder: (sentence) => this.#deps.onOrder?.(sentence),
+      recordOrder: (sentence, subject) => this.#deps.onOrder?.(sentence, subject),
       onDrillAlertReceived: (update: AlertUpdate) => this.#testMessageSender.handleDrillAlert(update),
     }
   }

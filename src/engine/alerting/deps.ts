@@ -1,5 +1,6 @@
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import type { SenderInfo } from '../../core/alerts/delivery/compose.ts'
+import type { EventSubject } from '../../core/alerts/event-subject.ts'
 import { type AlertPolicy, type ChannelPolicy, isHumanFacing, type ReceiverPolicy } from '../../core/alerts/policy.ts'
 import { compileRouting, type Routing } from '../../core/alerts/routing/routing.ts'
 import type { ProblemContext } from '../../core/problems/grouping/types.ts'
@@ -76,7 +77,7 @@ export type AlertPathDeps = {
   /** Is called when a channel has accepted a test ring. */
   readonly onTestRing?: (channel: string) => void
   /** Is called with a sentence for the event history when an operator's order has been committed. */
-  readonly onOrder?: (sentence: string) => void
+  readonly onOrder?: (sentence: string, subject?: EventSubject) => void
   readonly onObservation: (observation: AlertingObservation) => void
   readonly log: (level: LogLevel, sentence: string) => void
 }

@@ -1,15 +1,28 @@
-import type { Delivery, Incident, Silence } from '../../core/alert-catalog/types.ts'
+import type { Delivery, Incident, Labels, Silence } from '../../core/alert-catalog/types.ts'
 import { listIncidentIds } from '../../core/alerts/delivery/events.ts'
 import { withoutProgress } from '../../core/alerts/delivery/outcome.ts'
+import { toEventSubject } from '../../core/alerts/event-subject.ts'
 import { acknowledgeIncident, getAlertSummary, withdrawAcknowledgement } from '../../core/alerts/incidents/incident.ts'
 import { cancelsRestart, quoteAlerts } from '../../core/alerts/incidents/reach.ts'
 import { findMutedGuest } from '../../core/alerts/routing/guest-mute.ts'
-import { buildIgnoreRule, describeIgnoreRule, listChangedRules } from '../../core/alerts/routing/ignoring.ts'
+import {
+  buildIgnoreRule,
+  describeIgnoreRule,
+  getRuleLabels,
+  listChangedRules,
+} from '../../core/alerts/routing/ignoring.ts'
 import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { describeMatchingAlerts, isIgnoreRule } from '../../core/alerts/routing/muting.ts'
-import { isCopyOfAlert, nameSilence, type Surroundings } from '../../core/alerts/routing/silence-names.ts'
+import {
+  findSilenceLabels,
+  isCopyOfAlert,
+  listSilencedAlerts,
+  nameSilence,
+  type Surroundings,
+} from '../../core/alerts/routing/silence-names.ts'
 import type { SubjectChange } from '../../core/cluster/identities.ts'
 import { capitalize, formatCount, formatDurationText } from '../../core/format.ts'
+import { isCancellable } from '../../core/guests/remedies.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 import type { Risk } from '../../core/risk-catalog/risk.ts'
 import { buildAcceptance } from '../../core/risks/acceptance.ts'
@@ -31,15 +44,21 @@ import { type AlertTransaction, addTimelineEntries, type TransactionRunner } fro
 
 type OrderResponse = AlertingResponse & { readonly id?: number }
 
-/** `deed` says what an order has changed, after the name of whoever gave it. It is undefined if nothing has changed. */
-type OrderOutcome = OrderResponse & { readonly deed?: string }
+/**
+ * `deed` says what an order has changed, after the name of whoever gave it. It is undefined if nothing has changed. `about`
+ * names the host or the guest in whose history it belongs.
+ */
+type OrderOutcome = OrderResponse & { readonly deed?: string; readonly about?: Labels }
+
+const RESTART_CANCELLED = 'The announced restart has been cancelled.'
 
 /** Runs an order, and leaves an event that names who gave it once its change has been committed. */
 function runOrder(tx: AlertTransaction, by: string, comment: string, carryOut: () => OrderOutcome): OrderResponse {
-  const { deed, ...response } = carryOut()
+  const { deed, about = {}, ...response } = carryOut()
   if (deed !== undefined) {
     const sentence = `${by} ${deed}${comment === '' ? '.' : `: ${comment}`}`
-    tx.afterCommit(() => tx.effects.recordOrder(sentence))
+    const state = tx.setup.site?.().state
+    tx.afterCommit(() => tx.effects.recordOrder(sentence, state && toEventSubject(state, about)))
   }
   return response
 }
@@ -71,8 +90,12 @@ export function acknowledgeReach(
     for (const id of new Set(stored.flatMap((target) => listRelatedIncidentIds(tx, target))))
       reviewIncidentNotifications(tx, id)
     const names = quoteAlerts(targets)
-    const restart = isCancellation ? ' The announced restart has been cancelled.' : ''
-    return { ...successResponse('acknowledged', `Acknowledged ${names}.${restart}`), deed: `acknowledged ${names}` }
+    const restart = isCancellation ? ` ${RESTART_CANCELLED}` : ''
+    return {
+      ...successResponse('acknowledged', `Acknowledged ${names}.${restart}`),
+      deed: `acknowledged ${names}`,
+      about: reach[0]?.labels,
+    }
   })
 }
 
@@ -91,6 +114,7 @@ export function executeUnacknowledge(tx: AlertTransaction, id: number, by: strin
     return {
       ...successResponse('unacknowledged', `Reminders will come again for ${names}.`),
       deed: `took back the acknowledgement of ${names}`,
+      about: found.incident.labels,
     }
   })
 }
@@ -170,7 +194,20 @@ function storeSilence(
   const deed = `${verb} ${nameSilence(target, surroundings)} for ${formatDurationText(forMs)}`
   const matching = describeMatchingAlerts(target.matchers, firing, firing.length === MAX_EXAMINED_ALERTS)
   const isNamed = target.problem !== undefined || isCopyOfAlert(target.matchers, firing)
-  return { ...successResponse('silenced', `${capitalize(deed)}.${isNamed ? '' : ` ${matching.sentence}`}`), id, deed }
+  const state = tx.setup.site?.().state
+  const isCancellation =
+    state !== undefined && listSilencedAlerts(target, firing).some((alert) => isCancellable(state, alert))
+  const sentences = [
+    `${capitalize(deed)}.`,
+    ...(isNamed ? [] : [matching.sentence]),
+    ...(isCancellation ? [RESTART_CANCELLED] : []),
+  ]
+  return {
+    ...successResponse('silenced', sentences.join(' ')),
+    id,
+    deed,
+    about: findSilenceLabels(target, surroundings),
+  }
 }
 
 function readSurroundings({ rows, setup }: AlertTransaction): Surroundings {
@@ -187,7 +224,12 @@ export function executeIgnore(tx: AlertTransaction, alertId: number, by: string,
     const { id } = rows.insertSilence({ ...built.rule, startsMs: nowMs, by, comment })
     tx.afterCommit(() => effects.reevaluateMuting('firing'))
     const name = nameSilence(built.rule, readSurroundings(tx))
-    return { ...successResponse('ignored', `${name} is now ignored.`), id, deed: `ignored ${name}` }
+    return {
+      ...successResponse('ignored', `${name} is now ignored.`),
+      id,
+      deed: `ignored ${name}`,
+      about: getRuleLabels(built.rule),
+    }
   })
 }
 
@@ -231,11 +273,21 @@ export function executeUnsilence(tx: AlertTransaction, id: number, by: string): 
     if (found === undefined) return failure('unknown-silence', `There is no silence ${id}, or it has expired.`)
     rows.updateSilence({ ...found, endsMs: nowMs })
     tx.afterCommit(() => effects.reevaluateMuting('muted'))
-    const name = nameSilence(found, readSurroundings(tx))
+    const surroundings = readSurroundings(tx)
+    const name = nameSilence(found, surroundings)
+    const about = findSilenceLabels(found, surroundings)
     if (isIgnoreRule(found))
-      return { ...successResponse('silence-ended', `${name} is no longer ignored.`), deed: `stopped ignoring ${name}` }
+      return {
+        ...successResponse('silence-ended', `${name} is no longer ignored.`),
+        deed: `stopped ignoring ${name}`,
+        about,
+      }
     const deed = findMutedGuest(found.matchers) === undefined ? `ended the silence for ${name}` : `unmuted ${name}`
-    return { ...successResponse('silence-ended', `${capitalize(deed)}. What is still firing will be sent.`), deed }
+    return {
+      ...successResponse('silence-ended', `${capitalize(deed)}. What is still firing will be sent.`),
+      deed,
+      about,
+    }
   })
 }
 

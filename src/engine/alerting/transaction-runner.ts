@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers'
 import type { AlertUpdate, Delivery } from '../../core/alert-catalog/types.ts'
+import type { EventSubject } from '../../core/alerts/event-subject.ts'
 import type { TimelineLine } from '../../core/alerts/incidents/incident.ts'
 import { formatDurationText } from '../../core/format.ts'
 import type { Instant } from '../../core/time.ts'
@@ -34,7 +35,7 @@ export type AfterCommitEffects = {
   /** Requests a re-evaluation of silences and inhibitions, for the muted incidents or for all firing ones. */
   readonly reevaluateMuting: (at: 'muted' | 'firing') => void
   /** Leaves an event about an operator's order. */
-  readonly recordOrder: (sentence: string) => void
+  readonly recordOrder: (sentence: string, subject?: EventSubject) => void
   readonly onDrillAlertReceived: (update: AlertUpdate) => void
 }
 

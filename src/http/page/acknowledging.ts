@@ -11,6 +11,9 @@ import { type PreviewDetails, refusedPreview } from './preview-order.ts'
 /** A dialog has room for more names than a reply. */
 export const MAX_DIALOG_ALERTS = 12
 
+const STAYS_CANCELLED =
+  'The restart that was cancelled will stay cancelled for this outage, which then rings unless you have chosen “Only warn”.'
+
 export function previewAcknowledge(daemon: Daemon, id: number): PreviewDetails {
   const reach = daemon.alerting?.listReach(id) ?? []
   const refusal = refuseUnlessFiring(reach, id)
@@ -49,7 +52,7 @@ export function previewUnacknowledge(daemon: Daemon, id: number): PreviewDetails
   return {
     will: [
       `Reminders will come again for ${quoteAlerts(targets, MAX_DIALOG_ALERTS)}.`,
-      ...(stages.includes('cancelled') ? ['The restart that was cancelled will stay cancelled for this outage.'] : []),
+      ...(stages.includes('cancelled') ? [STAYS_CANCELLED] : []),
       ...(stages.includes(undefined) ? ['If you have allowed restarts of the guest, one may be announced.'] : []),
     ],
     facts: [targets.map((target) => target.id), stages],

@@ -1,8 +1,10 @@
 import type { ApplicationList, GuestApplicationRows } from '../../api/page-applications.ts'
 import { isAlert } from '../../core/alert-catalog/names.ts'
+import type { SilencedProblem } from '../../core/alert-catalog/types.ts'
+import { computeFingerprint } from '../../core/alerts/fingerprint.ts'
 import { BUILT_IN_SOURCE_LABEL } from '../../core/alerts/own/build-update.ts'
 import { BUILT_IN_ALERTS } from '../../core/alerts/own/catalog.ts'
-import { findMatchingSilence, parseSilences } from '../../core/alerts/routing/muting.ts'
+import { findMatchingSilence, isSilenceActive, parseSilences } from '../../core/alerts/routing/muting.ts'
 import { checkAlertLabels } from '../../core/checks/catalog.ts'
 import { isUnwatchedGuest, listConfirmableIds } from '../../core/checks/guests/application-results.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
@@ -13,6 +15,7 @@ import {
   predictFailure,
   predictResponse,
 } from '../../core/guests/applications/outlook.ts'
+import { isSilencedSubject } from '../../core/problems/silences.ts'
 import { yieldToTimers } from '../../io/event-loop.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { toApplicationView, toGuestView } from '../views/applications.ts'
@@ -79,19 +82,24 @@ export function predictAfterChoice(
 /** Returns a function that reports whether an alert about an application would be sent to anyone now. */
 function createDeliveryCheck(daemon: Daemon, cluster: string) {
   const { alerting } = daemon
-  const silences = parseSilences(alerting?.silences() ?? [])
+  const stored = alerting?.silences() ?? []
+  const silences = parseSilences(stored)
   const { disabledAlerts = [] } = daemon.state().policy
   const nowMs = daemon.now().wallMs
+  const problems = stored.flatMap((silence) => (isSilenceActive(silence, nowMs) && silence.problem) || [])
   return (alertname: ApplicationAlertName, guest: GuestModel, id: string): boolean => {
     const subject = isAlert(alertname, 'PveApplicationRestart') ? guest.id : `${guest.vmid}/${id}`
     const severity = BUILT_IN_ALERTS[alertname]?.severity ?? 'warning'
     const subjectLabels = checkAlertLabels(alertname, `${cluster}/${subject}`)
-    const labels = { alertname, ...subjectLabels, guest: guest.id, source: BUILT_IN_SOURCE_LABEL }
+    const labels = { alertname, severity, ...subjectLabels, guest: guest.id, source: BUILT_IN_SOURCE_LABEL }
     const alert = { labels, severity }
+    const isSilenced = (problem: SilencedProblem) =>
+      isSilencedSubject(problem, { name: alertname, labels, fingerprint: computeFingerprint(labels) })
     return (
       alerting?.hasChannelFor?.(alert) === true &&
       !disabledAlerts.includes(alertname) &&
-      !findMatchingSilence(silences, alert, nowMs)
+      !findMatchingSilence(silences, alert, nowMs) &&
+      !problems.some(isSilenced)
     )
   }
 }

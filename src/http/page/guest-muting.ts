@@ -3,6 +3,7 @@ import { buildSilenceMatchers, type GuestDetails, type MuteAction, type SilenceR
 import { buildMuteMatcher, findMutedGuest } from '../../core/alerts/routing/guest-mute.ts'
 import { matchesAll } from '../../core/alerts/routing/matchers.ts'
 import { describeMatchingAlerts, isIgnoreRule, parseSilences } from '../../core/alerts/routing/muting.ts'
+import { nameSilence } from '../../core/alerts/routing/silence-names.ts'
 import { FEATURES } from '../../core/audit/access/features.ts'
 import { isManagedByHa } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
@@ -33,10 +34,8 @@ export function describeMuting({ alerting }: Daemon, { model: { cluster }, guest
 export function describeMutedGuest(daemon: Daemon, matchers: readonly string[]): SilenceRow['guest'] {
   const muted = findMutedGuest(matchers)
   if (muted === undefined) return undefined
-  const guest = currentClusters(daemon)
-    .flatMap(({ model }) => model.guests.filter(({ id }) => `${model.cluster}/${id}` === muted.key))
-    .at(0)
-  return { id: muted.key, name: guest === undefined ? `guest ${muted.vmid}` : formatGuestName(guest) }
+  const clusters = currentClusters(daemon).map(({ model }) => model)
+  return { id: `${muted.cluster}/${muted.guest}`, name: nameSilence({ matchers }, { firing: [], clusters }) }
 }
 
 export function previewMute(

@@ -68,11 +68,12 @@ export function previewProblemSilence(daemon: Daemon, alertId: number, forMs: nu
     will: [
       `For ${formatDurationText(forMs)}, no notifications will be sent for ${subject}.`,
       problem.host !== undefined && `This includes the recovery of ${problem.host}, and any further failure of it.`,
-      problem.announcedGuests.length > 0 && 'This includes any further alert about the applications of that guest.',
+      problem.announcedGuests.length > 0 &&
+        'This includes any further alert about the applications of that guest. It is not restarted for them meanwhile.',
       consequences.length > 0 && `While the cause lasts, none will be sent for ${quote(consequences)}.`,
       plan.hasConsequences
         ? 'Its later consequences stay quiet while the cause lasts. You will be told of a turn for the worse, and of what stays down afterwards.'
-        : 'You will be told of anything else that fails.',
+        : 'You will be told of a turn for the worse, and of anything else that fails.',
       RECOVERY_GOES_ON,
     ].filter((sentence) => sentence !== false),
     against,
@@ -98,7 +99,7 @@ export function previewIgnore(daemon: Daemon, alertId: number): PreviewDetails {
   return {
     will: [
       `${name} will be neither sent nor listed as a problem for this ${incident && findIgnorableSubject(incident)}, until you undo this under Alerts.`,
-      ...(rest.length === 0 ? [] : [`This does not cover ${quoteAlerts(rest)}.`]),
+      ...(rest.length === 0 ? [] : [`This does not cover ${quoteAlerts(rest, MAX_DIALOG_ALERTS)}.`]),
       'Safety checks and updates still take it into account, and the weekly report counts it.',
     ],
     against: isAlert(incident?.labels.alertname, 'PveApplicationRestart')

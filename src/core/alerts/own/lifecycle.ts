@@ -8,17 +8,17 @@ import {
   toFindingText,
   withPresent,
 } from '../../alert-catalog/text.ts'
-import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
+import type { AlertUpdate } from '../../alert-catalog/types.ts'
 import { findGravityChange, isWorse } from '../../alert-catalog/worsening.ts'
 import { isCheckAlert } from '../../checks/catalog.ts'
 import { formatDurationText, withoutFigures } from '../../format.ts'
 import { isHostTargeted } from '../../power/managed-elsewhere.ts'
-import { findEventHost } from '../../state/node-hosts.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import { listRequests } from '../../state/rows.ts'
-import type { Event, State } from '../../state/types.ts'
+import type { State } from '../../state/types.ts'
 import { addMs, HOUR_MS, type Instant, MINUTE_MS } from '../../time.ts'
 import { formatWords, type Words } from '../../words.ts'
+import { toEventSubject } from '../event-subject.ts'
 import { computeFingerprint } from '../fingerprint.ts'
 import { buildAlertLabels, buildFiringUpdate, buildResolvedUpdate, isAlertDisabled } from './build-update.ts'
 import { type ConditionAlertName, findAlertCondition, type RegisteredCondition } from './catalog.ts'
@@ -266,15 +266,9 @@ function fireAlertWhenDue(
     formatAlertText(withPresent(toAlertText(description), record.raised?.present)),
     {
       severity: severity === 'emergency' ? 'critical' : severity,
-      ...toEventSubject(context, labels),
+      ...toEventSubject(context.state, labels),
     },
   )
-}
-
-/** Returns the host and the guest that an alert names, so that the alert's events are part of their history. */
-function toEventSubject(context: AlertContext, { host, cluster, node, guest }: Labels): Pick<Event, 'host' | 'facts'> {
-  const name = host ?? (node && findEventHost(context.state, cluster, node))
-  return { ...(name && { host: name }), ...(guest && { facts: { guest: `${cluster}/${guest}` } }) }
 }
 
 const getDamping = ({ flapDamping = USUAL_DAMPING }: AlertDefinition) => flapDamping
@@ -335,7 +329,11 @@ function resolveAlert(
   transitions: AlertTransitions,
 ): void {
   if (registered.alert.kind === 'observed' && description !== '')
-    context.draft.report('trouble-over', formatWords(description), toEventSubject(context, record.fired?.labels ?? {}))
+    context.draft.report(
+      'trouble-over',
+      formatWords(description),
+      toEventSubject(context.state, record.fired?.labels ?? {}),
+    )
   if (record.fired !== undefined) {
     transitions.ended.push(
       buildResolvedUpdate(record.fired, description, record.overSince?.wallMs ?? context.now.wallMs),

@@ -7,11 +7,14 @@ export function buildMuteMatcher({ id, vmid }: { readonly id: string; readonly v
   return `guest=~"${id}|${vmid}"`
 }
 
-/** Returns the guest that a silence mutes, as in `main/lxc/105`, or undefined for any other silence. */
-export function findMutedGuest(texts: readonly string[]): { readonly key: string; readonly vmid: number } | undefined {
+/** `guest` is an ID such as `lxc/105`. */
+type MutedGuest = { readonly cluster: string; readonly guest: string; readonly vmid: number }
+
+/** Returns the guest that a silence mutes, or undefined for any other silence. */
+export function findMutedGuest(texts: readonly string[]): MutedGuest | undefined {
   const [cluster, guest] = texts.map(parseMatcher).map((parsed) => (parsed.ok ? parsed.matcher : undefined))
   if (texts.length !== 2 || cluster?.label !== 'cluster' || cluster.op !== '=') return undefined
   if (guest?.label !== 'guest' || guest.op !== '=~') return undefined
   const [, id, vmid] = /^((?:qemu|lxc)\/(\d+))\|\2$/.exec(guest.value) ?? []
-  return id === undefined ? undefined : { key: `${cluster.value}/${id}`, vmid: Number(vmid) }
+  return id === undefined ? undefined : { cluster: cluster.value, guest: id, vmid: Number(vmid) }
 }

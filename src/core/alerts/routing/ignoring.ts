@@ -79,7 +79,8 @@ function toRuleMatchers(labels: Labels): readonly string[] {
 
 /** Returns the labels that an ignore rule matches. */
 export function getRuleLabels({ matchers }: Pick<Silence, 'matchers'>): Labels {
-  return Object.fromEntries(parseMatcherList(matchers)?.map(({ label, value }) => [label, value]) ?? [])
+  const exact = parseMatcherList(matchers)?.filter(({ op }) => op === '=') ?? []
+  return Object.fromEntries(exact.map(({ label, value }) => [label, value]))
 }
 
 /** Lists the ignore rules that `changes` end. `matchers` is set if a rule continues under its subject's new labels. */

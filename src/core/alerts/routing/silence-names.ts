@@ -1,4 +1,5 @@
-import type { Incident, Silence } from '../../alert-catalog/types.ts'
+import type { Incident, Labels, Silence } from '../../alert-catalog/types.ts'
+import { indexGuestsById } from '../../cluster/guest-state.ts'
 import type { ClusterModel } from '../../cluster/model-types.ts'
 import { formatGuestName } from '../../format.ts'
 import { quoteAlerts } from '../incidents/reach.ts'
@@ -18,13 +19,23 @@ export function nameSilence(silence: Target, { firing, clusters }: Surroundings)
   if (problem !== undefined) return `the problem “${problem.title}”`
   if (risk !== undefined) return describeIgnoreRule(silence)
   const muted = findMutedGuest(matchers)
-  if (muted !== undefined) return findGuestName(clusters, muted.key) ?? `guest ${muted.vmid}`
+  if (muted !== undefined) return findGuestName(clusters, muted.cluster, muted.guest) ?? `guest ${muted.vmid}`
   const alerts = listMatchingAlerts(matchers, firing)
   if (alerts.length > 0 && (isIgnoreRule || isCopyOfAlert(matchers, firing))) return quoteAlerts(alerts)
   if (!isIgnoreRule) return `alerts that match ${matchers.join(' and ')}`
   const { alertname, cluster, guest, application, expiry } = getRuleLabels(silence)
-  const name = (application ?? expiry) === undefined ? findGuestName(clusters, `${cluster}/${guest}`) : undefined
+  const name = (application ?? expiry) === undefined ? findGuestName(clusters, cluster, guest) : undefined
   return name === undefined ? describeIgnoreRule(silence) : `${alertname} for ${name}`
+}
+
+/** Returns the labels that say which host or guest a silence is about. */
+export function findSilenceLabels(silence: Target, { firing }: Surroundings): Labels {
+  const { matchers, problem } = silence
+  if (problem?.host !== undefined) return { host: problem.host }
+  if (problem !== undefined)
+    return firing.find(({ fingerprint }) => problem.subjects.includes(fingerprint))?.labels ?? {}
+  const { cluster, guest } = findMutedGuest(matchers) ?? {}
+  return cluster === undefined || guest === undefined ? getRuleLabels(silence) : { cluster, guest }
 }
 
 /** The button "Silence" of a single alert copies all its labels into matchers. */
@@ -39,7 +50,14 @@ export function listMatchingAlerts(matchers: readonly string[], firing: readonly
   return firing.filter(({ id }) => ids.includes(id))
 }
 
-function findGuestName(clusters: readonly ClusterModel[], key: string): string | undefined {
-  const [guest] = clusters.flatMap(({ cluster, guests }) => guests.filter(({ id }) => `${cluster}/${id}` === key))
+/** Lists the firing alerts that a silence covers at its beginning. */
+export function listSilencedAlerts({ matchers, problem }: Target, firing: readonly Incident[]): readonly Incident[] {
+  if (problem === undefined) return listMatchingAlerts(matchers, firing)
+  return firing.filter(({ fingerprint }) => [...problem.subjects, ...problem.consequences].includes(fingerprint))
+}
+
+function findGuestName(clusters: readonly ClusterModel[], cluster = '', id = ''): string | undefined {
+  const model = clusters.find((each) => each.cluster === cluster)
+  const guest = model && indexGuestsById(model.guests).get(id)
   return guest && formatGuestName(guest)
 }

@@ -22,7 +22,7 @@ import { elapsedMs, MINUTE_MS } from '../../../core/time.ts'
 import type { Press, PressReader } from '../../../ports/buttons.ts'
 import type { AlertingSetup, AlertPathDeps } from '../deps.ts'
 import { acknowledgeReach } from '../operator-commands.ts'
-import { listButtonReach, listReach } from '../problems/reach.ts'
+import { listButtonReach, listMessageReach } from '../problems/reach.ts'
 import { type AlertTransaction, addTimelineEntries, STORE_RETRY_MS } from '../transaction-runner.ts'
 import { findKey, findLiveKey, hashKey, isLive, listFiring, saveKey, updateKey, useKey } from './keys.ts'
 import type { StartupWait, StartupWaitDeps } from './startup-wait.ts'
@@ -268,7 +268,7 @@ function acknowledge(tx: AlertTransaction, key: KeyRecord, by: string): Answer {
   if (refusal !== undefined) return { text: refusal }
   const offered = listFiring(tx, key.offer.incidents)
   const incidents = isCancellation(key)
-    ? offered.flatMap((announcement) => listReach(tx, announcement))
+    ? offered.flatMap((announcement) => listMessageReach(tx, announcement))
     : listButtonReach(tx, offered, key.channel)
   const site = tx.setup.site?.()
   const stages = incidents.filter(isAboutApplication).map((incident) => site && findRestartStage(site.state, incident))

@@ -4,6 +4,9 @@ import { MINUTE_MS } from '../../../core/time.ts'
 /** How long the consequences of a silenced problem may take to end after their cause. */
 const SETTLING_MS = 2 * MINUTE_MS
 
+/** `seen` is undefined if the cause is not seen now. */
+type Reading = { readonly id: number; readonly seen: 'lasting' | 'calling' | undefined }
+
 /**
  * Remembers, for each silence on a problem, how its cause stands. After a restart, each cause counts as just seen, because
  * the first probes have yet to find it again.
@@ -16,18 +19,17 @@ export class CausePhases {
     return this.#known.values().some(({ phase }) => phase !== 'over')
   }
 
-  get(silenceId: number, isLasting: boolean): CausePhase {
-    if (isLasting) return 'lasting'
-    return this.#known.get(silenceId)?.phase === 'over' ? 'over' : 'settling'
+  get({ id, seen }: Reading): CausePhase {
+    return seen ?? (this.#known.get(id)?.phase === 'over' ? 'over' : 'settling')
   }
 
   /** Takes the readings for all current silences, and returns true if a phase has changed. */
-  follow(readings: readonly { readonly id: number; readonly isLasting: boolean }[], nowMs: number): boolean {
+  follow(readings: readonly Reading[], nowMs: number): boolean {
     const before = this.#known
     this.#known = new Map()
-    for (const { id, isLasting } of readings) {
-      const seenMs = isLasting ? nowMs : (before.get(id)?.seenMs ?? nowMs)
-      const phase = Math.abs(nowMs - seenMs) >= SETTLING_MS ? 'over' : isLasting ? 'lasting' : 'settling'
+    for (const { id, seen } of readings) {
+      const seenMs = seen === undefined ? (before.get(id)?.seenMs ?? nowMs) : nowMs
+      const phase = seen ?? (Math.abs(nowMs - seenMs) >= SETTLING_MS ? 'over' : 'settling')
       this.#known.set(id, { phase, seenMs })
     }
     return this.#known.entries().some(([id, { phase }]) => phase !== before.get(id)?.phase)

@@ -22,7 +22,7 @@ import { queueEventForReceivers, quietHoursEndMs } from '../grouping/groups.ts'
 import { reviewIncidentNotifications } from '../grouping/notifications.ts'
 import { adoptNameServerAlert, assignIncidentToProblem } from '../problems/records.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
-import { findMuteCause, followSilencedCauses } from './problem-silences.ts'
+import { findMuteCause, followSilencedCauses, MAX_TIMELINE_ENTRIES } from './problem-silences.ts'
 
 // This file writes incidents, and re-evaluates them when a reminder is due or their muting has changed.
 
@@ -49,6 +49,7 @@ export function writeIncidentChange(tx: AlertTransaction, change: IncidentChange
   const wasInhibiting = tx.muting.inhibits(incident)
   tx.muting.updateCache(incident)
   scheduleMutingSweep(tx, incident, wasInhibiting)
+  if (lines.some(({ kind }) => kind === 'escalated')) reviewSilence(tx, incident)
   if (disabled) return incident
   if (isNew) {
     assignIncidentToProblem(tx, incident)
@@ -80,8 +81,6 @@ function findMutingChange(tx: AlertTransaction, incident: Incident): IncidentCha
   const cause = findMuteCause(tx, incident)
   return reevaluateMuting(incident, cause, tx.nowMs, () => hasMissedNews(tx, incident))
 }
-
-const MAX_TIMELINE_ENTRIES = 50
 
 /** Muting withholds a rise in severity, and ends an escalation chain that waits for an acknowledgement. */
 function hasMissedNews(tx: AlertTransaction, incident: Incident): boolean {
@@ -139,6 +138,12 @@ export function reportWorsening(tx: AlertTransaction, update: AlertUpdate, atMs:
   if (!getRingMode(tx.setup.policy).weighsStakes && !isApplicationAlert(incident.labels.alertname)) return
   addTimelineEntries(tx, incident.id, [{ kind: 'escalated', sentence: 'It has become worse.' }], atMs)
   if (incident.muted === undefined) queueWorsening(tx, incident, atMs)
+  else reviewSilence(tx, incident)
+}
+
+/** A silence on a problem does not cover a turn for the worse. */
+function reviewSilence(tx: AlertTransaction, { muted }: Incident): void {
+  if (muted?.by === 'silence') tx.afterCommit(() => tx.effects.reevaluateMuting('muted'))
 }
 
 function queueWorsening(tx: AlertTransaction, incident: Incident, atMs: number): void {

@@ -1,12 +1,12 @@
 import type { Incident, Silence } from '../../../core/alert-catalog/types.ts'
-import type { NewIncident } from '../../../core/alerts/incidents/incident.ts'
+import { isStoredIncident, type NewIncident } from '../../../core/alerts/incidents/incident.ts'
 import type { MuteCause } from '../../../core/alerts/routing/muting.ts'
 import { toProblemAlert } from '../../../core/problems/grouping/alerts.ts'
 import {
-  isCauseLasting,
   isCoveredByProblemSilence,
   type ProblemSilencePlan,
   planProblemSilence,
+  readCausePhase,
 } from '../../../core/problems/silences.ts'
 import { withCurrentTexts } from '../descriptions.ts'
 import { getSiteSnapshot } from '../problems/records.ts'
@@ -15,6 +15,7 @@ import type { AlertTransaction } from '../transaction-runner.ts'
 // This file applies the silences on problems, which follow a cause instead of matching labels.
 
 export const MAX_EXAMINED_ALERTS = 1_000
+export const MAX_TIMELINE_ENTRIES = 50
 
 /** Plans the silence on the problem of an alert, for the dialog and for the order. */
 export function planSilence(tx: AlertTransaction, alertId: number): ProblemSilencePlan | undefined {
@@ -35,17 +36,25 @@ function findProblemSilence(tx: AlertTransaction, incident: Incident | NewIncide
   const snapshot = silences.length === 0 ? undefined : getSiteSnapshot(tx)
   if (snapshot === undefined) return undefined
   const alert = toProblemAlert({ id: 0, ...incident }, snapshot.context)
-  return silences.find(({ id, problem }) => {
-    const phase = tx.muting.causePhases.get(id, isCauseLasting(snapshot.causes, problem.causeId))
-    const wasCovered = incident.muted?.by === 'silence' && incident.muted.id === id
-    return isCoveredByProblemSilence(snapshot, problem, alert, { phase, wasCovered })
-  })
+  const worsenedMs = findWorsenedMs(tx, incident)
+  return silences.find(({ id, problem, startsMs }) =>
+    isCoveredByProblemSilence(snapshot, problem, alert, {
+      phase: tx.muting.causePhases.get({ id, seen: readCausePhase(snapshot.causes, problem) }),
+      wasCovered: incident.muted?.by === 'silence' && incident.muted.id === id,
+      hasWorsened: worsenedMs !== undefined && worsenedMs > startsMs,
+    }),
+  )
 }
 
-/** Follows the causes of the silenced problems, and returns true if one of them has ended or returned. */
+function findWorsenedMs({ rows }: AlertTransaction, incident: Incident | NewIncident): number | undefined {
+  if (!isStoredIncident(incident)) return undefined
+  return rows.timeline(incident.id, MAX_TIMELINE_ENTRIES).findLast(({ kind }) => kind === 'escalated')?.atMs
+}
+
+/** Follows the causes of the silenced problems, and returns true if one of them has entered another phase. */
 export function followSilencedCauses(tx: AlertTransaction): boolean {
   const silences = tx.muting.listProblemSilences(tx.nowMs)
   const causes = (silences.length === 0 ? undefined : getSiteSnapshot(tx)?.causes) ?? []
-  const readings = silences.map(({ id, problem }) => ({ id, isLasting: isCauseLasting(causes, problem.causeId) }))
+  const readings = silences.map(({ id, problem }) => ({ id, seen: readCausePhase(causes, problem) }))
   return tx.muting.causePhases.follow(readings, tx.nowMs)
 }

@@ -412,6 +412,37 @@ test('a consequence that outlasts its silenced cause is sent', async () => {
   expect(posts(bench, 'mail')).toContain('Guests did not start')
 })
 
+test('a silence covers a subject that returns, and one that is firing only until it gets worse', async () => {
+  state = healthySiteState()
+  const bench = await start({ ringsWhenNeeded: true })
+  const full = own('PveStorageFull', 'Storage tank is almost full', { storage: 'tank' }, 'warning')
+  await bench.submitAlerts(full)
+  silence(bench, bench.incident('PveStorageFull').id)
+  await bench.submitAlerts(resolved(full))
+  await bench.advance(5 * MINUTE)
+  const before = posts(bench, 'mail')
+  await bench.submitAlerts({ ...full, startsMs: bench.wallMs })
+  await bench.advance(5 * MINUTE)
+  expect(posts(bench, 'mail')).toEqual(before)
+  await bench.submitAlerts({ ...full, isWorse: true })
+  await bench.advance(MINUTE)
+  expect(posts(bench, 'mail').slice(before.length)).toEqual(['Storage tank is almost full'])
+})
+
+test('“Acknowledge” under a ring does not reach a later turn for the worse', async () => {
+  const waiting = []
+  const channels = [{ ...channelPolicy('chat'), buttons: 'acknowledge' }, channelPolicy('mail')]
+  const read = async () => ({ ok: true, presses: waiting.splice(0) })
+  const presses = { minIntervalMs: 10_000, read, checkPrivacy: async () => ({ ok: true }) }
+  const bench = await withFailedHost({ channels }, (each) => Object.assign(each.channel('chat'), { presses }))
+  const [{ key }] = bench.channel('chat').requests[0].buttons
+  await bench.submitAlerts(MARGIN, QUORUM)
+  waiting.push({ id: 'a', key, ageMs: 0, answer: async () => ({ ok: true }), confirmReceipt: async () => {} })
+  await bench.advance(MINUTE)
+  const isAcknowledged = (name) => bench.incident(name).acknowledged !== undefined
+  expect(['ProxmoxHostDown', 'PveMarginZero', 'PveQuorumLost'].map(isAcknowledged)).toEqual([true, true, false])
+})
+
 test('a channel that can only withdraw does so when the problem is acknowledged', async () => {
   const bench = await withFailedHost({}, (each) => Object.assign(each.channel('mail'), { edits: 'end' }))
   await bench.submitAlerts(MARGIN)

@@ -83,3 +83,37 @@ test('a shutdown on battery that fails rings, although the power failure is sile
   expect(night.messages().slice(messages.length)).toContain('CRITICAL pve3 did not shut down in time')
   expect(countRings()).toBeGreaterThan(rings)
 })
+
+test('the call to bring the site back rings, although an earlier power failure is still silenced', async () => {
+  const night = await open({
+    ...{ nodes: '1', upses: 'one', battery: 'small', outlets: 'none' },
+    ...{ watchdog: 'guest', stayUp: 'no', firmware: 'stays off' },
+  })
+  const { act, wait, findProblem } = night
+  act('mains-off')
+  expect(await wait(3, () => findProblem('power')?.alerts.length > 0)).toBe(true)
+  await night.silence('power')
+  act('mains-on')
+  await wait(12)
+  const messages = night.messages()
+  act('mains-off')
+  await wait(25)
+  expect(night.messages().slice(messages.length)).toMatch(/CRITICAL.*press the power button/s)
+})
+
+test('the acknowledgement of one host’s reboot leaves out another host that has failed with it, and is an event of its host', async () => {
+  const { act, wait, site } = await open({ nodes: '3', outlets: 'none' })
+  const { daemon } = site.watchdog
+  act('hang', { host: 'pve3' })
+  act('hold-power-button', { host: 'pve2' })
+  await wait(0.3)
+  act('press-power-button', { host: 'pve2' })
+  await wait(9)
+  const listFiring = () => daemon.alerting.list({ status: 'firing', limit: 20 })
+  const reboot = listFiring().find(({ labels }) => labels.alertname === 'PveNodeRebooted')
+  daemon.alerting.acknowledge(reboot.id, 'anna', '')
+  await wait(0.2)
+  expect(listFiring().flatMap(({ id, acknowledged }) => (acknowledged ? id : []))).toEqual([reboot.id])
+  const listOrders = (host) => daemon.events({ host, code: 'alert-order', limit: 10 })
+  expect([listOrders('pve2').length, listOrders('pve3').length]).toEqual([1, 0])
+})
