@@ -58,7 +58,10 @@ export function predictFailure(
   if (silence !== undefined) return { label: 'Silent', sentence: silence, rings: false }
   const outlook = predictResponse(report, application, restart, isDelivered)
   if (report.excuse?.code !== 'hung') return outlook
-  return { ...outlook, sentence: `${outlook.sentence} While the guest is hung, you are told about the guest instead.` }
+  return {
+    ...outlook,
+    sentence: `${outlook.sentence} While the guest is hung, the watchdog reports the guest instead.`,
+  }
 }
 
 /** Predicts what follows once an application is down, whether or not it is being probed now. */
