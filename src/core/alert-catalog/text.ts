@@ -22,7 +22,10 @@ export function toAlertText(text: Words | AlertText): AlertText {
   return typeof text === 'string' || !('finding' in text) ? { finding: text } : text
 }
 
-/** The part of a text that is true now, and so is looked up when it is read. `firstStep` replaces the alert's advice. */
+/**
+ * The part of a text that is true now, and so is looked up when it is read. `firstStep` replaces the alert's advice, and
+ * an empty one withdraws it.
+ */
 export type Present = { readonly remarks: Words; readonly firstStep?: Words }
 
 type Found = { readonly sentence: Words; readonly facts?: { readonly firstStep?: Words; readonly details?: Words } }
@@ -37,7 +40,8 @@ export function toFindingText({ sentence, facts }: Found): AlertText {
 
 export function withPresent(text: AlertText, present: Present | undefined): AlertText {
   if (present === undefined) return text
-  return { ...text, present: present.remarks, ...toOwnAdvice(present.firstStep) }
+  const { remarks, firstStep } = present
+  return { ...text, present: remarks, ...(firstStep === '' ? { advice: undefined } : toOwnAdvice(firstStep)) }
 }
 
 /** Says what was seen, then what is being done, and then what the owner can do. */

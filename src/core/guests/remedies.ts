@@ -40,3 +40,9 @@ export function isCancellable(state: State, incident: Incident): boolean {
   const isAnnouncement = isAlert(incident.labels.alertname, 'PveApplicationRestart')
   return isAnnouncement && findRestartStage(state, incident) === 'announced' && incident.acknowledged === undefined
 }
+
+export function announcesCancelledRestart(state: State, incident: Incident): boolean {
+  return (
+    isAlert(incident.labels.alertname, 'PveApplicationRestart') && findRestartStage(state, incident) === 'cancelled'
+  )
+}

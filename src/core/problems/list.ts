@@ -83,7 +83,8 @@ function groupAlerts(stored: ProblemContext, firing: readonly Incident[], isIgno
   return { site, causes, groups: joinOutages([...groups.values()]) }
 }
 
-function withListedWords(alert: ProblemAlert): ProblemAlert {
+/** Gives an alert the words of the list, which are true at any time, in place of those of its message. */
+export function withListedWords(alert: ProblemAlert): ProblemAlert {
   return { ...alert, ...alert.restartProgress?.listed }
 }
 

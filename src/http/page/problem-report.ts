@@ -1,4 +1,5 @@
 import { type ProblemReport, SEVERITY_TONE, type TimelineRow } from '../../api/page.ts'
+import { isAlert } from '../../core/alert-catalog/names.ts'
 import { formatAlertText, joinAlertText } from '../../core/alert-catalog/text.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import { hasText } from '../../core/problems/format.ts'
@@ -9,6 +10,7 @@ import type { ProblemRecord } from '../../core/problems/grouping/record.ts'
 import { listAlertHosts } from '../../core/problems/grouping/subjects.ts'
 import type { Cause, ProblemContext } from '../../core/problems/grouping/types.ts'
 import { getFirstMs, listParts, toProblemKind } from '../../core/problems/grouping/types.ts'
+import { withListedWords } from '../../core/problems/list.ts'
 import type { ProblemAlert } from '../../core/problems/types.ts'
 import { describeSettling } from '../../core/problems/wording/problem.ts'
 import { isSameWords, PAGE } from '../../core/words.ts'
@@ -44,7 +46,7 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
   const site = { state: daemon.state(), now: daemon.now(), clusters, getCheckContext }
   const lingering = findLingeringAlerts(site.state)
   const alerts = incidents.map((incident) => ({
-    ...toProblemAlert(incident, site),
+    ...withListedWords(toProblemAlert(incident, site)),
     id: incident.id,
     isLingering: lingering.has(incident.fingerprint),
   }))
@@ -93,8 +95,21 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
       at: toIsoTimestamp(newestPost.atMs),
       sentence: newestPost.sentence + describeMute(alerts),
     },
-    alerts: alerts.map(({ id, summary, status, severity }) => ({ id, summary, status, severity })),
+    alerts: alerts.map((alert) => {
+      const { id, status, severity } = alert
+      return { id, summary: summarizeForHistory(alert), status, severity }
+    }),
   }
+}
+
+/** The title of an announcement follows its restart, and so would misdate or outlive what it says. */
+function summarizeForHistory({ name, guestTitle, summary }: ProblemAlert): string {
+  return name === 'PveApplicationRestart' && guestTitle ? `A restart of ${guestTitle} was announced` : summary
+}
+
+/** An announcement also ends if its restart is called off, while its applications stay down. */
+function describeEnd({ name, summary, text }: ProblemAlert): string {
+  return name === 'PveApplicationRestart' ? formatAlertText(text, PAGE) : `Resolved: ${summary}`
 }
 
 /** The reason for the loudness of an earlier message does not explain why none has followed. */
@@ -122,7 +137,8 @@ function describeState(
     ]
     return { tone: ending.isClean ? 'ok' : 'warning', title: ending.title, lines, ended: ending.overMs, isClosed: true }
   }
-  const { title, detail, severity } = cause
+  const { title, severity } = cause
+  const detail = findDetail(cause, alerts)
   const loaded = members.flatMap(({ id, role }) => alerts.flatMap((alert) => (alert.id === id ? { alert, role } : [])))
   const lines =
     goneMs !== undefined
@@ -137,6 +153,12 @@ function describeState(
   const open = { tone: SEVERITY_TONE[severity], title, lines }
   if (key !== undefined || status === 'firing') return open
   return { ...open, ended: endsMs, ...(status === 'resolved' && { tone: 'ok', title: `Resolved: ${title}` }) }
+}
+
+/** The stored cause of an announcement has the words of its message, whose five minutes may be over. */
+function findDetail({ labels, detail }: Cause, alerts: readonly ProblemAlert[]): Cause['detail'] {
+  if (detail === undefined || !isAlert(labels?.alertname, 'PveApplicationRestart')) return detail
+  return alerts.findLast(({ name }) => name === 'PveApplicationRestart')?.text ?? detail
 }
 
 /** Returns the guests that were on the problem's hosts, that need its storage, or that one of its alerts names. */
@@ -162,13 +184,14 @@ function listChanges({ site, causes, incidents }: History, all: readonly StoredE
       causes.some(({ kind }) => EVENT_CODES_BY_KIND[kind]?.test(code)),
   )
   const changes = incidents.flatMap((incident) => {
-    const { name, labels, summary, severity, status, startsMs, endsMs } = toProblemAlert(incident, site)
+    const alert = toProblemAlert(incident, site)
+    const { name, labels, severity, status, startsMs, endsMs } = alert
     // A host's failure and the steps that follow have events of their own, which say more.
     const rule = findCorrelationRule(name)
     const isShown = events.length > 0 && rule !== undefined && (rule.role === 'step' || hosts.has(labels.host ?? ''))
     const rows = [
-      [isShown ? undefined : startsMs, SEVERITY_TONE[severity], summary],
-      [isShown || status !== 'resolved' ? undefined : endsMs, 'ok', `Resolved: ${summary}`],
+      [isShown ? undefined : startsMs, SEVERITY_TONE[severity], summarizeForHistory(alert)],
+      [isShown || status !== 'resolved' ? undefined : endsMs, 'ok', describeEnd(alert)],
     ] as const
     return rows.flatMap(([ms, tone, sentence]) => (ms === undefined ? [] : { at: toIsoTimestamp(ms), tone, sentence }))
   })

@@ -23,7 +23,7 @@ function showInBrowser(report, alertReports, findings): Reading[] {
       'alert screen',
       describeAlertDetails(each, each.alert.descriptionOnPage).join(LINE_BREAK),
     ]),
-    ...findings.map((each) => ['checks', `${each.sentence} ${each.suppressedBy ?? each.firstStep}`]),
+    ...findings.map((each) => ['checks', `${each.sentence} ${each.suppressedBy ?? each.firstStep}`.trim()]),
   ]
 }
 

@@ -6,7 +6,12 @@ import { adviseOnLocks, describeLeftoverLock } from '../../cluster/guest-locks.t
 import { findGuestByVmid, isSilenced } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { capitalize, formatDurationText, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
-import { type ApplicationReport, type ApplicationStatus, findFailedRestart } from '../../state/features/applications.ts'
+import {
+  type ApplicationReport,
+  type ApplicationRestart,
+  type ApplicationStatus,
+  findFailedRestart,
+} from '../../state/features/applications.ts'
 import { action, markGuest, type Words, words } from '../../words.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import { findGuestById, isGuestListFresh } from '../frame/subjects.ts'
@@ -309,6 +314,26 @@ function listUncured(reported: ReportedGuest, context: ClusterContext): Applicat
 
 const CANCEL = action({ order: 'cancel-restart', text: 'acknowledge this alert in the watchdog', lead: 'press' })
 
+/** Says what has become of a restart that is no longer announced. */
+export function describeRestartStage(stage: ApplicationRestart['stage'] | undefined): string {
+  if (stage === 'sent') return 'The guest is being restarted.'
+  return stage === 'cancelled' ? 'The restart of the guest was cancelled.' : 'No restart of the guest is planned now.'
+}
+
+/** The five minutes of the usual advice begin with the delivery of the announcement, so they are true only until then. */
+function describeRestartNow(subject: string, context: ClusterContext): Present | undefined {
+  const { restart, restartWait = {} } = withReport(findGuestById(context.model, subject), context) ?? {}
+  if (restart?.stage !== 'announced') return { remarks: describeRestartStage(restart?.stage), firstStep: '' }
+  const { dueMs, hold } = restartWait
+  const firstStep = words`If you are working in the guest, ${CANCEL} to cancel the restart.`
+  if (dueMs !== undefined) {
+    const minutes = Math.max(1, Math.round((dueMs - context.now.wallMs) / MINUTE))
+    return { remarks: `The guest will be restarted in about ${minutes} min.`, firstStep }
+  }
+  if (hold === undefined || hold.code === 'unannounced') return undefined
+  return { remarks: `The restart is on hold. ${hold.sentence}`, firstStep }
+}
+
 const applicationRestart: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest',
@@ -342,6 +367,7 @@ const applicationRestart: CheckAlert = {
         occurrenceId: String(restart.announcedMs),
       }
     }),
+  describePresent: describeRestartNow,
   // An application that is still down needs an alert of its own before this one ends.
   isKnown(context, subject) {
     const guest = findGuestById(context.model, subject)

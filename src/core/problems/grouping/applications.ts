@@ -1,6 +1,8 @@
 import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import { toRecordKey } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
+import { BUILT_IN_ALERTS } from '../../alerts/own/catalog.ts'
+import { describeRestartStage } from '../../checks/guests/applications.ts'
 import { stripFinalPeriod } from '../../format.ts'
 import type { ApplicationReport, RestartWait } from '../../state/features/applications.ts'
 import { words } from '../../words.ts'
@@ -36,10 +38,7 @@ export function rewordRestart(alert: ProblemAlert, site: ProblemContext | undefi
   const summary = summarizeFailure(alert)
   if (status !== 'firing') return { ...alert, summary }
   if (stage === 'announced') return describeAnnouncement(alert, findReport(site, labels))
-  const finding =
-    stage === 'sent'
-      ? describeRestart(site, labels, isOrdered)
-      : `${stage === 'cancelled' ? 'The restart of the guest was cancelled' : 'No restart of the guest is planned now'}.`
+  const finding = stage === 'sent' ? describeRestart(site, labels, isOrdered) : describeRestartStage(stage)
   return { ...alert, summary, text: { finding } }
 }
 
@@ -56,15 +55,17 @@ function summarizeFailure({ applicationNames: names = [], guestTitle }: ProblemA
 
 /** A message names the five minutes from its post, and changes only once a hold delays the restart. The list counts down. */
 function describeAnnouncement(alert: ProblemAlert, report: ApplicationReport | undefined): ProblemAlert {
-  const { guestTitle, text } = alert
+  const { guestTitle } = alert
+  const { finding, details } = alert.text
+  const text = { finding, details, advice: BUILT_IN_ALERTS.PveApplicationRestart.firstStep }
   const { restartHold: hold, restartWait = {} } = report ?? {}
   const listed = { summary: summarizeFailure(alert), text: { ...text, advice: HOW_TO_CANCEL } }
   const restartProgress = { listed, ...describeWait(alert, restartWait) }
-  const announcement = { ...alert, isAnnouncement: true, restartProgress } as const
+  const announcement = { ...alert, text, isAnnouncement: true, restartProgress } as const
   if (hold === undefined || restartWait.hold === undefined)
     return { ...announcement, summary: `${guestTitle} will be restarted in five minutes` }
   const summary = `The restart of ${guestTitle} is on hold`
-  return { ...announcement, summary, text: { finding: words`${text.finding} ${hold.sentence}` } }
+  return { ...announcement, summary, text: { finding: words`${finding} ${hold.sentence}` } }
 }
 
 function describeWait({ guestTitle }: ProblemAlert, { dueMs, hold }: RestartWait): RestartProgress {
@@ -93,5 +94,5 @@ function describeRestart(
   const { down = [] } = state.guestApplications[`${cluster}/${guest}`] ?? {}
   const toKey = (id: string) => toRecordKey('PveApplicationDown', `${cluster}/${guest.split('/')[1]}/${id}`)
   const isReported = down.some(({ id }) => state.alerts[toKey(id)]?.state === 'firing')
-  return isReported && !isOrdered ? 'The guest is being restarted.' : RESTARTING
+  return isReported && !isOrdered ? describeRestartStage('sent') : RESTARTING
 }

@@ -16,6 +16,7 @@ import {
 } from '../../../core/alerts/routing/muting.ts'
 import { isDeferredByQuietHours, selectReceivers } from '../../../core/alerts/routing/routing.ts'
 import { CHECK_ALERTS } from '../../../core/checks/catalog.ts'
+import { announcesCancelledRestart } from '../../../core/guests/remedies.ts'
 import { isAboutSleep } from '../../../core/problems/down/guest-alerts.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
 import { queueEventForReceivers, quietHoursEndMs } from '../grouping/groups.ts'
@@ -79,7 +80,11 @@ function scheduleMutingSweep(tx: AlertTransaction, incident: Incident, wasInhibi
 
 function findMutingChange(tx: AlertTransaction, incident: Incident): IncidentChange | undefined {
   const cause = findMuteCause(tx, incident)
-  return reevaluateMuting(incident, cause, tx.nowMs, () => hasMissedNews(tx, incident))
+  const change = reevaluateMuting(incident, cause, tx.nowMs, () => hasMissedNews(tx, incident))
+  const state = change && tx.setup.site?.().state
+  if (change === undefined || state === undefined || !announcesCancelledRestart(state, incident)) return change
+  // The alerts of its applications take over at the restart's next decision, so a reminder would be a second post.
+  return { ...change, events: change.events.filter((kind) => kind !== 'reminder') }
 }
 
 /** Muting withholds a rise in severity, and ends an escalation chain that waits for an acknowledgement. */

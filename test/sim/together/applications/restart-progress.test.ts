@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { loadGuestDetails } from '../../../../src/http/page/guests.ts'
 import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
+import { loadProblemReport } from '../../../../src/http/page/problem-report.ts'
 import { Audience } from '../../problems/audience.ts'
 import { MINUTE } from '../../setup.ts'
 import { open } from './night.ts'
@@ -21,6 +22,10 @@ async function openOutage(restart) {
     listTitles: () =>
       audience.on('discord').flatMap(({ text }) => (text.includes('minecraft') ? text.split('\n')[0] : [])),
     readCard: async () => (await createOverviewBuilder(daemon())()).problems.find(({ title }) => title.includes('103')),
+    findAnnouncement: () =>
+      daemon()
+        .alerting.list({ limit: 50 })
+        .find(({ labels }) => labels.alertname === 'PveApplicationRestart'),
     readRestart: async () => (await loadGuestDetails(daemon(), 'main/qemu/103')).applications.restart,
   }
 }
@@ -38,12 +43,33 @@ test('the page counts down to a restart, and its message is not edited meanwhile
   expect(await readCard()).toMatchObject({ title: TITLE, due: undefined })
 })
 
+test('the alert of a restart and the screen of its problem say what is true at each step', async () => {
+  const { wait, daemon, requests, findAnnouncement } = await openOutage(true)
+  const describe = () => findAnnouncement().annotations.description
+  const readReport = () => loadProblemReport(daemon(), findAnnouncement().id)
+  await wait(2)
+  expect(describe()).toMatch(/restarted in about 2 min\. If you are working in the guest, .* watchdog to cancel/)
+  expect(JSON.stringify(await readReport())).not.toContain('five minutes')
+  await wait(5, () => requests().length > 0)
+  await wait(0.1)
+  expect(describe()).toMatch(/The guest is being restarted\.$/)
+  await wait(6)
+  expect((await readReport()).timeline.map(({ sentence }) => sentence)).toEqual([
+    'A restart of minecraft (103) was announced',
+    expect.stringContaining('is being restarted'),
+    expect.stringContaining('Reboot on pve1'),
+    expect.stringContaining('Start on pve1'),
+    expect.stringMatching(/^Jellyfin .* is responding again, after a restart by the watchdog/),
+  ])
+})
+
 test('a hold replaces the countdown of a restart', async () => {
-  const { site, wait, readCard, readRestart } = await openOutage(true)
+  const { site, wait, readCard, readRestart, findAnnouncement } = await openOutage(true)
   void site.ask('pause', (daemon) => daemon.order({ order: 'pause', target: '*', by: 'anna', reason: '' }))
   await wait(1.2)
   expect(await readCard()).toMatchObject({ doing: expect.stringMatching(/on hold.*paused/), due: undefined })
   expect(await readRestart()).toMatchObject({ due: undefined, hold: { code: 'paused' } })
+  expect(findAnnouncement().annotations.description).toMatch(/The restart is on hold\..*paused.* watchdog to cancel/)
 })
 
 test('a restart that a silence has cancelled is called neither failed nor announced, and its outage rings afterwards', async () => {
@@ -61,6 +87,19 @@ test('a restart that a silence has cancelled is called neither failed nor announ
       .map(({ code }) => code),
   ).not.toContain('guest-restart-failed')
   expect([requests(), levels().at(-1)]).toEqual([[], 'CRITICAL'])
+})
+
+test('the end of a mute that has cancelled a restart posts only the ring', async () => {
+  const { wait, daemon, guestPosts, findAnnouncement } = await openOutage(true)
+  const count = guestPosts().length
+  daemon().alerting.createSilence({ matchers: ['guest=qemu/103'], forMs: 60 * MINUTE, by: 'anna', comment: '' })
+  await wait(2, () => daemon().state().guestApplications['main/qemu/103'].restart.stage === 'cancelled')
+  // The restart is decided every 30 seconds, so the mute ends long before the next decision.
+  await wait(3.05)
+  expect(findAnnouncement().annotations.description).toMatch(/The restart of the guest was cancelled\.$/)
+  daemon().alerting.endSilence(daemon().alerting.silences()[0].id, 'anna')
+  await wait(3)
+  expect(guestPosts().slice(count)).toEqual([expect.stringContaining('CRITICAL')])
 })
 
 test('the overview shows a restart that was allowed after its application had rung', async () => {
