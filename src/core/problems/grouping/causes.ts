@@ -133,10 +133,8 @@ function combineAlertsIntoCause(cause: Cause, alerts: readonly ProblemAlert[]): 
       detail: undefined,
       guest: alerts.every(({ labels }) => labels.guest === cause.guest) ? cause.guest : undefined,
     }
-  if (findCorrelationRule(alerts[0]?.name)?.opens === 'disk') {
-    const worst = alerts.reduce((a, b) => (severityRank(b.severity) > severityRank(a.severity) ? b : a))
-    return { ...alertToCause(worst), id: cause.id, sinceMs: cause.sinceMs }
-  }
+  const diskAlert = findLeadingDiskAlert(cause, alerts)
+  if (diskAlert !== undefined) return { ...alertToCause(diskAlert), id: cause.id, sinceMs: cause.sinceMs }
   if (cause.kind !== 'storage') return cause
   const clusterWideAlert = alerts.find(({ labels }) => labels.node === undefined)
   if (clusterWideAlert !== undefined)
@@ -148,6 +146,15 @@ function combineAlertsIntoCause(cause: Cause, alerts: readonly ProblemAlert[]): 
   const nodes = formatNameList(listNodeLabels(alerts))
   const finding = `${formatStorageName(cause)} is inactive on ${nodes}.`
   return { ...cause, detail: { finding, advice: BUILT_IN_ALERTS.PveStorageInactive.firstStep } }
+}
+
+const isDiskFault = (name: string | undefined) => findCorrelationRule(name)?.opens === 'disk'
+
+/** Returns the alert after which the problem of a disk is named, also once it has ended: the first of its worst. */
+export function findLeadingDiskAlert({ labels }: Cause, alerts: readonly ProblemAlert[]): ProblemAlert | undefined {
+  if (!isDiskFault(labels?.alertname)) return undefined
+  const faults = alerts.filter(({ name }) => isDiskFault(name))
+  return faults.toSorted((a, b) => severityRank(b.severity) - severityRank(a.severity))[0]
 }
 
 /**

@@ -2,6 +2,7 @@ import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import { formatAlertText } from '../../alert-catalog/text.ts'
 import { capitalize, formatCount, formatList } from '../../format.ts'
 import { formatNameList, formatRoundedDuration, listGuestTitles } from '../format.ts'
+import { findLeadingDiskAlert } from '../grouping/causes.ts'
 import { countFailuresSince } from '../grouping/downtime.ts'
 import { isOutage, type OutageCause } from '../grouping/types.ts'
 import type { ProblemAlert } from '../types.ts'
@@ -99,7 +100,7 @@ function describeFailure({ cause, lead, alerts }: PastProblem): string {
   if (isOutage(cause)) return describeOutage(cause, alerts)
   const guests = listGuestTitles(alerts)
   // The title of a group names only those that were left at its end.
-  if (cause.kind !== 'group') return toPastTense(cause.title)
+  if (cause.kind !== 'group') return toPastTense(findLeadingDiskAlert(cause, alerts)?.summary ?? cause.title)
   return toPastTense(lead.summary) + (guests.length > 1 ? ` (and ${guests.length - 1} more)` : '')
 }
 

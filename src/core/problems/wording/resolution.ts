@@ -23,7 +23,7 @@ import {
   splitTitle,
 } from '../format.ts'
 import { listCurrentAlerts } from '../grouping/alerts.ts'
-import { findCause, findLocalStorageNode } from '../grouping/causes.ts'
+import { findCause, findLeadingDiskAlert, findLocalStorageNode } from '../grouping/causes.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import { describeGuestFates, type GuestFate, listGuestFates } from '../grouping/guests.ts'
 import {
@@ -226,7 +226,8 @@ function describeEnding(
     const namedGuests = resolved.flatMap(({ alert }) => (alert.name === 'PveGuestFrozen' && alert.labels.guest) || [])
     return { title: formatNamesWithState(thawed, 'no longer frozen'), lines: [], isClean: true, namedGuests }
   }
-  const final = findFinalAlert(members)
+  const resolvedAlerts = resolved.map(({ alert }) => alert)
+  const final = findLeadingDiskAlert(cause, resolvedAlerts) ?? findFinalAlert(members)
   const { title = cause.title, lines } = splitTitle(
     summarizePowerFailure(site, cause) ?? formatAlertText(final?.text ?? ''),
   )
