@@ -232,12 +232,14 @@ export type TimelineRow = StatusMessage & {
 }
 
 /** The history of a problem. Its `tone`, `title` and `lines` are shown if the overview no longer lists it. */
-export type ProblemReport = Pick<ProblemRow, 'tone' | 'title' | 'link'> & {
+export type ProblemReport = Pick<ProblemRow, 'tone' | 'title' | 'link' | 'runbook'> & {
   /** The ID of the problem's row, until it has ended. A later problem may have the same ID. */
   readonly id?: string
   readonly ended?: ServerTimeMs
   /** Set if the problem has had its ending. One of its alerts, such as that about a reboot, may still be listed. */
   readonly isClosed?: true
+  /** Set while the alert fires and is ignored. `rule` is the ID of the ignore rule, and `since` the alert's start. */
+  readonly ignored?: { readonly rule: number; readonly since: ServerTimeMs }
   readonly lines: readonly string[]
   readonly timeline: readonly TimelineRow[]
   /** Says which channel got the newest post, and why that was as loud as it was. */

@@ -215,3 +215,24 @@ test('the ending of a problem in dry-run compares the decision with what happene
     ),
   ])
 })
+
+test('a problem that has ended still has its runbook', async () => {
+  const { id, recover } = await hang()
+  await recover()
+  expect(await open(id)).toMatchObject({ isClosed: true, runbook: 'proxmoxhostdown' })
+})
+
+test('an ignored alert says so, and has its age, its runbook and the rule that can be ended', async () => {
+  const alert = own('PveDiskWorn', 'Disk sda is worn', { node: 'pve1', disk: 'sda' })
+  await bench.submitAlerts(alert)
+  await bench.advance(HOUR)
+  const id = idOf('PveDiskWorn')
+  expect(bench.path.ignore(id, 'anna', '')).toMatchObject({ ok: true })
+  await bench.advance(MINUTE)
+  expect(await open(id)).toMatchObject({
+    ignored: { rule: bench.path.silences()[0]?.id, since: alert.startsMs },
+    tone: 'unknown',
+    runbook: 'pvediskworn',
+    newestPost: { sentence: expect.stringContaining('The problem is ignored now') },
+  })
+})

@@ -4,7 +4,7 @@ import { formatAlertText, joinAlertText } from '../../core/alert-catalog/text.ts
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import { hasText } from '../../core/problems/format.ts'
 import { findLingeringAlerts, toProblemAlert } from '../../core/problems/grouping/alerts.ts'
-import { alertToCause } from '../../core/problems/grouping/causes.ts'
+import { alertToCause, findLeadingDiskAlert } from '../../core/problems/grouping/causes.ts'
 import { findCorrelationRule } from '../../core/problems/grouping/correlation-rules.ts'
 import type { ProblemRecord } from '../../core/problems/grouping/record.ts'
 import { listAlertHosts } from '../../core/problems/grouping/subjects.ts'
@@ -56,7 +56,7 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
   const record = records.findLast(({ members }) => members.some(({ id, left }) => id === alertId && !left))
   const cause = record?.cause ?? alertToCause(linked)
   const history = { site, incidents, causes: [cause, ...records.map((each) => each.cause)] }
-  const state = describeState(cause, record, linked, alerts)
+  const state = describeIgnored(linked) ?? describeState(cause, record, linked, alerts)
   const starts = [...history.causes.map(getFirstMs), ...alerts.map((a) => a.startsMs)]
   const [fromMs, toMs] = [
     Math.min(...starts) - SLACK_MS,
@@ -80,6 +80,7 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
     ...state,
     id: state.ended === undefined ? (listParts(cause)[0] ?? cause).id : undefined,
     link: buildProblemLink({ ...cause, kind: toProblemKind(cause), runbook: linked.name?.toLowerCase() }),
+    runbook: cause.planned ? undefined : (findLeadingDiskAlert(cause, alerts) ?? linked).name?.toLowerCase(),
     guests: (await buildGuestList(daemon)).guests.filter(({ id }) => guestIds.has(id)),
     timeline: [
       ...listChanges(history, events),
@@ -116,7 +117,19 @@ function describeEnd({ name, summary, text }: ProblemAlert): string {
 function describeMute(alerts: readonly ProblemAlert[]): string {
   const firing = alerts.filter(({ status }) => status === 'firing')
   const isMuted = firing.length > 0 && firing.every(({ muted }) => muted?.by === 'silence')
-  return isMuted ? ' The problem is muted now, so nothing rings for it until the mute ends.' : ''
+  if (!isMuted) return ''
+  return firing.every(({ muted }) => muted?.ignored)
+    ? ' The problem is ignored now, so nothing rings for it.'
+    : ' The problem is muted now, so nothing rings for it until the mute ends.'
+}
+
+type ReportState = Pick<ProblemReport, 'tone' | 'title' | 'lines' | 'ended' | 'isClosed' | 'ignored'>
+
+/** An ignored alert is in no list of problems, so it stands for itself. */
+function describeIgnored({ status, muted, summary, text, startsMs }: ProblemAlert): ReportState | undefined {
+  if (status !== 'firing' || !muted?.ignored) return undefined
+  const lines = hasText({ text }) ? [formatAlertText(text, PAGE)] : []
+  return { tone: 'unknown', title: summary, lines, ignored: { rule: muted.id, since: startsMs } }
 }
 
 function describeState(
@@ -124,7 +137,7 @@ function describeState(
   { ending, goneMs, key, members = [] }: Partial<ProblemRecord> = {},
   { name, text, status, startsMs, endsMs = startsMs }: ProblemAlert,
   alerts: readonly ProblemAlert[],
-): Pick<ProblemReport, 'tone' | 'title' | 'lines' | 'ended' | 'isClosed'> {
+): ReportState {
   if (ending !== undefined) {
     const lines = [
       ...ending.lines,

@@ -90,6 +90,10 @@ export function SubjectLink({ screen, id }: NonNullable<ProblemRow['link']>) {
   return <a href={linkTo(screen, id)}>{screen === 'ups' ? 'See the plan' : `Go to ${subject}`}</a>
 }
 
+export function RunbookLink({ anchor }: { anchor: string }) {
+  return <a href={toRelativeUrl(`/runbook#${anchor}`)}>Runbook</a>
+}
+
 function ProblemList({ title, problems }: { title: string; problems: readonly ProblemRow[] }) {
   const [visibleCount, setVisibleCount] = useState(INITIAL_PROBLEM_COUNT)
   if (problems.length === 0) return null
@@ -213,7 +217,7 @@ function ProblemActions(problem: ProblemRow & { isOpened?: boolean }) {
         ))}
         {showsDetails && <a href={linkToProblem(problem)}>Details</a>}
         {!showsDetails && link && <SubjectLink {...link} />}
-        {runbook && !planned && <a href={toRelativeUrl(`/runbook#${runbook}`)}>Runbook</a>}
+        {runbook && !planned && <RunbookLink anchor={runbook} />}
         {!restarts && shown.map((action) => <ActionButton key={action.order} isLinkStyle action={action} />)}
       </div>
       {restarts && shouldShowActionButtons() && (

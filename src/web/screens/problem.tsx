@@ -1,14 +1,15 @@
 import { useState } from 'preact/hooks'
 import { type Overview, PAGE_PATHS, type ProblemReport } from '../../api/page.ts'
 import { formatClockTime } from '../../api/text/format.ts'
+import { ActionButton } from '../actions/button.tsx'
 import { encodedPath, toRelativeUrl } from '../data/api-client.ts'
 import { formatApproximateAge, isStale } from '../data/live.ts'
 import { session } from '../data/session.ts'
 import { Headline } from '../frame/headline.tsx'
-import { SubjectLink } from '../overview/problems.tsx'
+import { RunbookLink, SubjectLink } from '../overview/problems.tsx'
 import { Card } from '../parts/card.tsx'
 import { FetchedContent, useFetch } from '../parts/fetch.tsx'
-import { InlineText, SentenceList } from '../parts/text.tsx'
+import { InlineText, joinWithDots, SentenceList } from '../parts/text.tsx'
 import { SentenceTimeline, stripProbeDetails } from '../parts/timeline.tsx'
 import { Badge, SEVERITY_TONE } from '../parts/tone.tsx'
 import { AlertDetails } from './alert.tsx'
@@ -62,22 +63,27 @@ export function ProblemScreen({ id, overview }: { id: string; overview: Overview
 }
 
 function ProblemHeadline({ id, report, overview }: { id: number; report: ProblemReport; overview: Overview }) {
-  const { ended, isClosed, lines, link } = report
+  const { ended, ignored, isClosed, lines, link, runbook } = report
   const rows = isClosed ? [] : overview.problems
   const problem = rows.find(({ alerts }) => alerts.includes(id)) ?? rows.find((row) => row.id === report.id)
   const { tone, title } = problem ?? report
+  const endedAgo = ended === undefined ? undefined : `${formatApproximateAge(ended)} ago`
   return (
     <div class={problem && problem.id === overview.headline.problem ? 'top-problem' : undefined}>
       <Headline
         overview={{ ...overview, headline: { tone, sentence: title, problem: problem?.id } }}
         stale={isStale()}
-        age={ended === undefined ? undefined : `${formatApproximateAge(ended)} ago`}
+        age={ignored ? joinWithDots(`for ${formatApproximateAge(ignored.since)}`, 'ignored') : endedAgo}
         isOpened
       >
-        {(lines.length > 0 || link) && (
+        {(lines.length > 0 || link || runbook || ignored) && (
           <div class="problem">
             <SentenceList sentences={lines} />
-            <div class="row actions">{link && <SubjectLink {...link} />}</div>
+            <div class="row actions">
+              {ignored && <ActionButton action={{ order: 'unignore', id: ignored.rule }} />}
+              {link && <SubjectLink {...link} />}
+              {runbook && <RunbookLink anchor={runbook} />}
+            </div>
           </div>
         )}
       </Headline>
