@@ -293,6 +293,7 @@ test('the headline calls an unreadable guest unknown, and is not green', async (
   const { headline } = await look({ watched: [new FakeCluster(buildClusterViews({ guests, now: NOON }))] })
   expect(headline).toMatchObject({
     tone: 'unknown',
-    sentence: '5 hosts and 1 guest are up. The state of 1 guest is unknown.',
+    sentence:
+      '5 hosts and 1 of 2 guests are up. The state of 1 guest is unknown, because the watchdog has no recent status from Proxmox.',
   })
 })

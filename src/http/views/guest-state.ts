@@ -4,12 +4,14 @@ import type { GuestAssessment } from '../../core/assessment/types.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { toGuestRecordKey } from '../../core/problems/down/guests.ts'
 import { isReportedDown } from '../../core/queries/guest-reports.ts'
+import { nodeToHostName } from '../../core/state/node-hosts.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { getCheckContext } from './cluster-models.ts'
 
 type DisplayState = Pick<GuestRow, 'state' | 'tone'>
 
 const DOWN: DisplayState = { state: 'down', tone: 'critical' }
+const SHUT_DOWN: DisplayState = { state: 'shut down', tone: 'warning' }
 const STOPPED: DisplayState = { state: 'stopped', tone: 'unknown' }
 
 /** Returns a function that gives the state of a guest in this cluster, as every screen shows it. */
@@ -31,13 +33,21 @@ export function createGuestStateReader(daemon: Daemon, model: ClusterModel): (gu
     return isFailure ? { state: 'frozen', tone: 'critical' } : { state: frozen, tone: 'unknown' }
   }
 
+  /** The last node of a power failure takes Proxmox's API with it, minutes before that node counts as dead. */
+  function isShutDownWithHost({ id, node }: GuestModel, { stoppedMs }: GuestAssessment): boolean {
+    const isHostSilent = (state.liveHosts[nodeToHostName(state, model.cluster, node)]?.failures ?? 0) > 0
+    return (
+      stoppedMs !== undefined && isHostSilent && downRecords.get(toGuestRecordKey(model.cluster, id))?.by === 'plan'
+    )
+  }
+
   function describeOff(guest: GuestModel, assessment: GuestAssessment): DisplayState {
     const { condition, cause, isLeftOff, stoppedMs } = assessment
     const downBy = downRecords.get(toGuestRecordKey(model.cluster, guest.id))?.by
     if (downBy === 'failure') return DOWN
     const isMissed =
       condition === 'stopped' && !isLeftOff && (isExpectedToRun(guest, assessment) || cause === 'failure')
-    if (downBy === 'plan') return { state: 'shut down', tone: 'warning' }
+    if (downBy === 'plan') return SHUT_DOWN
     if (isMissed && isUnexcused(guest, assessment)) return DOWN
     return condition === 'stopped' || stoppedMs !== undefined ? STOPPED : { state: 'node off', tone: 'unknown' }
   }
@@ -57,7 +67,7 @@ export function createGuestStateReader(daemon: Daemon, model: ClusterModel): (gu
       case 'frozen':
         return describeFrozen(guest, assessment)
       case 'unknown':
-        return { state: 'unknown', tone: 'warning' }
+        return isShutDownWithHost(guest, assessment) ? SHUT_DOWN : { state: 'unknown', tone: 'warning' }
       case 'stopped':
       case 'node-down':
         return describeOff(guest, assessment)

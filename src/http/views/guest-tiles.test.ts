@@ -46,6 +46,6 @@ test('the headline is not green while a cluster cannot be read', async () => {
   expect(guests.map(({ state }) => state)).toEqual(['unknown', 'unknown'])
   expect(headline).toMatchObject({
     sentence: expect.stringContaining('cannot see Proxmox'),
-    note: '5 hosts are up. The state of 2 guests is unknown.',
+    note: '5 hosts are up. The state of 2 guests is unknown, because the watchdog has no recent status from Proxmox.',
   })
 })

@@ -7,19 +7,20 @@ import {
   type Tone,
 } from '../../api/page.ts'
 import { isOffByHabit } from '../../api/text/down-after.ts'
-import { assessGuest } from '../../core/assessment/assess.ts'
+import { isWaived, listTroubledGuests, type AssessedGuest as TroubledGuest } from '../../core/assessment/assess.ts'
 import {
   type GuestReport,
   isUnwatchedGuest,
   isWatched,
   listGuestReports,
 } from '../../core/checks/guests/application-results.ts'
-import { isSilenced } from '../../core/cluster/guest-state.ts'
+import { isSilenced, shouldRun } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
+import { getNodeTimes } from '../../core/cluster/node-times.ts'
 import { getDependencies, isWatchdogGuest } from '../../core/dependencies/queries.ts'
 import type { ApplicationStatus } from '../../core/state/features/applications.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { getCheckContext } from './cluster-models.ts'
+import { getCheckContext, getGuestRuns } from './cluster-models.ts'
 import { buildGuestRows } from './guest-rows.ts'
 
 /** A larger group of guests is only counted. Of those in trouble, this many still get a tile. */
@@ -28,14 +29,18 @@ export const MAX_GUEST_TILES = 60
 export type AssessedGuest = {
   readonly tile: GuestTile
   readonly isUp: boolean
-  /** True if the guest is off and is meant to be, even if it has a warning. */
+  /** True if the guest is off and is meant to be. A warning changes that only if a reboot of its node has left it off. */
   readonly isResting: boolean
+  /** What keeps a guest off for now: its node, which is away or has yet to start it, or a task such as a migration. */
+  readonly absence: 'node' | 'task' | undefined
   /** True if the guest runs without a watched application. */
   readonly lacksApplication: boolean
   /** False if a tag silences the guest's alerts. */
   readonly isWatched: boolean
   /** True if its applications are not probed for an everyday reason, such as a backup. */
   readonly isExcused: boolean
+  /** The code of the reason why its applications are not probed. It is undefined before their first probe. */
+  readonly unprobedReason: string | undefined
   readonly runsWatchdog: boolean
   /** The names of its applications that fail, but not for long enough to be down. */
   readonly failingApplications: readonly string[]
@@ -52,22 +57,42 @@ export function assessGuests(daemon: Daemon, model: ClusterModel, problems: read
   const problemsByGuest = indexByGuest(problems.filter(isTrouble))
   const dependencies = getDependencies(daemon.state())
   const ownGuests = guests.filter(({ id }) => isWatchdogGuest(dependencies, model.cluster, id))
-  const isLeftOff = ({ vmid }: GuestRow) =>
-    guests.some((guest) => guest.vmid === vmid && assessGuest(guest, getCheckContext(model)).isLeftOff)
+  const assessments = new Map(listTroubledGuests(getCheckContext(model)).map((each) => [each.guest.vmid, each]))
   return buildGuestRows(daemon, model, guests).map((row) => {
     const report = reports.get(row.vmid)
     const tile = buildTile(row, report, problemsByGuest.get(row.id))
+    const assessment = assessments.get(row.vmid)
+    const isLeftOff = assessment?.isLeftOff === true && !hasMissedBoot(assessment, model)
+    const isResting = tile.group === 'stopped' || (row.tone === 'unknown' && isLeftOff)
     return {
       tile,
       isUp: isUp(row),
-      isResting: tile.group === 'stopped' || (row.tone === 'unknown' && isLeftOff(row)),
+      isResting,
+      absence: isResting && assessment ? explainAbsence(assessment, model) : undefined,
       lacksApplication: report === undefined ? isUp(row) : isUnwatchedGuest(report),
       isWatched: !isSilenced(row),
       isExcused: isUp(row) && EVERYDAY_EXCUSES.includes(report?.excuse?.code),
+      unprobedReason: findUnprobedReason(report),
       runsWatchdog: ownGuests.some(({ vmid }) => vmid === row.vmid),
       failingApplications: isUp(row) ? listFailingApplications(report) : [],
     }
   })
+}
+
+/** Reports whether a guest was shut down with its node, and that node has booted since. */
+function hasMissedBoot({ guest, stop }: TroubledGuest, model: ClusterModel): boolean {
+  return stop?.cause === 'node-stop' && stop.atS < (getNodeTimes(model, guest.node).bootedS ?? 0)
+}
+
+function explainAbsence(assessment: TroubledGuest, model: ClusterModel): AssessedGuest['absence'] {
+  const { guest, condition, stop, stoppedMs, isLeftOff, excuses } = assessment
+  if (stop?.cause === 'node-stop' && !hasMissedBoot(assessment, model)) return 'node'
+  if (isLeftOff || isWaived(assessment)) return undefined
+  // A node can be gone before its guests are seen to stop.
+  const wasRunning = stoppedMs === undefined && getGuestRuns(model)?.[guest.id]?.seenS !== undefined
+  if (condition === 'node-down' && wasRunning) return 'node'
+  if (shouldRun(guest) !== true) return undefined
+  return excuses.some(({ code }) => code === 'task') ? 'task' : 'node'
 }
 
 /** Returns the first problem that links to each guest, or has a button for it. */
@@ -79,6 +104,11 @@ function indexByGuest(problems: readonly ProblemRow[]): ReadonlyMap<string, Prob
     return ids.map((id) => [id, problem] as const)
   })
   return new Map(entries.toReversed())
+}
+
+function findUnprobedReason(report: GuestReport | undefined): string | undefined {
+  const { excuse, notWatched, applications = [] } = report ?? {}
+  return (excuse ?? notWatched)?.code ?? (applications.some(({ isUnchecked }) => isUnchecked) ? 'unchecked' : undefined)
 }
 
 function listFailingApplications(report: GuestReport | undefined): string[] {

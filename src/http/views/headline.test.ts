@@ -97,7 +97,9 @@ test('the summary has the numbers of the headline, without stopped guests and th
       guest(103, 'pve1', { tags: ['no-alert'] }),
     ]),
   )
-  expect(headline.sentence).toBe('5 hosts and 1 guest are up. The state of 1 guest is unknown.')
+  expect(headline.sentence).toBe(
+    '5 hosts and 1 of 2 guests are up. The state of 1 guest is unknown, because the watchdog has no recent status from Proxmox.',
+  )
   expect(summary).toEqual({
     needsOwner: 'unknown',
     hosts: { up: 5, down: 0, unknown: 0 },

@@ -4,6 +4,7 @@ import { formatHealthySummary, formatIsolationNotice } from '../../api/text/stat
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { formatCount, formatList, formatShortList } from '../../core/format.ts'
 import type { FirstScanProgress } from '../../core/state/features/applications.ts'
+import { getMeta } from '../../core/state/initial.ts'
 import { MINUTE_MS } from '../../core/time.ts'
 import { mapInSteps } from '../../io/event-loop.ts'
 import type { Daemon } from '../../ports/daemon.ts'
@@ -26,6 +27,8 @@ type Site = {
   readonly models: readonly ClusterModel[]
   readonly guests: readonly AssessedGuest[]
   readonly firstScan: FirstScanProgress | undefined
+  /** True until the first scan of every cluster has begun. */
+  readonly isFirstScanDue: boolean
   readonly topProblem: ProblemRow | undefined
   readonly unreadableClusters: readonly string[]
 }
@@ -46,9 +49,11 @@ export async function assessSite(
   const firstScan = daemon.applicationChoices?.()?.getFirstScan()
   const unreadableClusters = listUnreadableClusters(models, status)
   const topProblem = findTopProblem(problems, status, unreadableClusters)
-  const site = { status, models, guests, firstScan, topProblem, unreadableClusters }
-  const counts = countSite(site)
-  const headline = buildHeadline(site, counts)
+  const { firstScans } = getMeta(daemon.state())
+  const isFirstScanDue = models.some(({ cluster }) => firstScans?.[cluster]?.startedAt === undefined)
+  const site = { status, models, guests, firstScan, isFirstScanDue, topProblem, unreadableClusters }
+  const counts = countSite(site, isExpected)
+  const headline = buildHeadline(site)
   const summary: Summary = { needsOwner: assessNeedForOwner(site, problems, headline, counts), ...counts }
   return { headline, summary, problems, guests }
 }
@@ -69,7 +74,7 @@ function findWatchdogWarning(status: Status): string | undefined {
 }
 
 function countUnlistedAlerts({ health }: Status): number {
-  const firingCount = Object.values(health.alerting?.firing ?? {}).reduce((sum, count) => sum + count, 0)
+  const firingCount = Object.values(health.alerting?.firing ?? {}).reduce((total, count) => total + count, 0)
   return Math.max(0, firingCount - MAX_PAGE_ALERTS)
 }
 
@@ -106,11 +111,11 @@ function mayMissProblems({ status, models, firstScan }: Site, counts: Counts): b
  * 6. The progress of the first scan for applications.
  * 7. How many hosts, guests and applications are up. In cases 2 to 5, this becomes the note.
  */
-function buildHeadline(site: Site, counts: Counts): Headline {
+function buildHeadline(site: Site): Headline {
   const { status, topProblem } = site
   const watchdogWarning = findWatchdogWarning(status)
   if (watchdogWarning !== undefined) return { tone: 'critical', sentence: watchdogWarning }
-  const summary = describeCounts(site, counts)
+  const summary = describeCounts(site)
   const note = summary.sentence
   if (topProblem !== undefined)
     return { tone: topProblem.tone, sentence: `${topProblem.title}.`, problem: topProblem.id, note }
@@ -136,11 +141,12 @@ function describeFailing({ guests }: Site, summary: string): Headline | undefine
   }
 }
 
-function describeFirstScan({ firstScan, models, status }: Site): Headline | undefined {
+function describeFirstScan({ firstScan, isFirstScanDue, models, status }: Site): Headline | undefined {
   const isRead = models.every(({ trusted }) => trusted)
   if (firstScan === undefined || (!isRead && status.started.agoMs > MAX_STARTING_MS)) return undefined
   const { scannedGuests, totalGuests } = firstScan
   // After a restart, the scan may have no guest left, and only probes the applications that it has found.
+  if (scannedGuests === totalGuests && !isFirstScanDue) return undefined
   if (scannedGuests === totalGuests)
     return {
       tone: 'info',
@@ -157,14 +163,19 @@ function describeFirstScan({ firstScan, models, status }: Site): Headline | unde
 /** A host, guest or application that cannot be read is `unknown`, and counts as neither up nor down. */
 type Standing = 'up' | 'down' | 'unknown'
 type Tally = Readonly<Record<Standing, number>>
-type NamedTally = Tally & { readonly noun: string }
+/** `total` also has those that are not checked now, so that it does not change whenever their state does. */
+type NamedTally = Tally & { readonly noun: string; readonly total: number }
 
-function countSite({ status, guests: allGuests, topProblem }: Site): Counts {
+const isExpected = ({ isWatched, isResting }: AssessedGuest) => isWatched && !isResting
+/** A guest that is away with its node needs nobody, so a dashboard leaves it out. The headline counts it, as it does the node. */
+const isInHeadline = (guest: AssessedGuest) => isExpected(guest) || (guest.isWatched && guest.absence === 'node')
+
+function countSite({ status, guests: allGuests, topProblem }: Site, isCounted: typeof isExpected): Counts {
   const isReliable = status.health.ready && findWatchdogWarning(status) === undefined
   const count = (standings: readonly Standing[]) => tally(isReliable ? standings : standings.map(() => 'unknown'))
   // On a quiet site, one missed probe is no sign of trouble.
   const toleratedMisses = topProblem === undefined ? 1 : 0
-  const guests = allGuests.filter(({ isWatched, isResting }) => isWatched && !isResting)
+  const guests = allGuests.filter(isCounted)
   return {
     hosts: count(status.hosts.map((host) => getHostStanding(host, toleratedMisses))),
     guests: count(guests.map(getGuestStanding)),
@@ -177,7 +188,8 @@ function tally(standings: readonly Standing[]): Tally {
   return { up: up.length, down: down.length, unknown: unknown.length }
 }
 
-const isEmpty = ({ up, down, unknown }: Tally) => up + down + unknown === 0
+const sum = ({ up, down, unknown }: Tally) => up + down + unknown
+const isEmpty = (counted: Tally) => sum(counted) === 0
 
 function getHostStanding({ verdict, failures }: Host, toleratedMisses: number): Standing {
   if (verdict === 'unknown') return 'unknown'
@@ -198,17 +210,26 @@ function listApplicationStandings(guest: AssessedGuest): Standing[] {
   })
 }
 
-function describeCounts(site: Site, counts: Counts): Headline {
+function describeCounts(site: Site): Headline {
   const { hosts, health } = site.status
+  const counts = countSite(site, isInHeadline)
   if (!health.ready || Object.values(counts).every(isEmpty))
     return { tone: 'unknown', sentence: formatHealthySummary(hosts, health.ready) }
+  const running = site.guests.filter(({ isUp, isWatched }) => isUp && isWatched)
+  const { excused = [], others = [] } = Object.groupBy(running, ({ isExcused }) => (isExcused ? 'excused' : 'others'))
+  const inTask = listGuestsInTask(site)
+  const uncheckedCount = countUnprobed([...excused, ...inTask])
   const tallies = [
-    { noun: 'host', ...counts.hosts },
-    { noun: 'guest', ...counts.guests },
-    { noun: 'application', ...counts.applications },
+    { noun: 'host', ...counts.hosts, total: sum(counts.hosts) },
+    { noun: 'guest', ...counts.guests, total: sum(counts.guests) + inTask.length },
+    { noun: 'application', ...counts.applications, total: sum(counts.applications) + uncheckedCount },
   ]
   const isAllUp = tallies.every(({ down, unknown }) => down + unknown === 0)
-  const sentences = [...describeKnown(tallies), ...describeUnknown(tallies)]
+  const sentences = [
+    ...describeKnown(tallies),
+    ...describeUnknown(counts, countUnprobed(others)),
+    ...describeUnprobed(others),
+  ]
   return {
     tone: isAllUp && site.models.every(({ trusted }) => trusted) ? 'ok' : 'unknown',
     sentence: isAllUp && isEmpty(counts.guests) ? formatHealthySummary(hosts, true) : sentences.join(' '),
@@ -216,16 +237,55 @@ function describeCounts(site: Site, counts: Counts): Headline {
   }
 }
 
+const listGuestsInTask = ({ guests }: Site) =>
+  guests.filter(({ isWatched, absence }) => isWatched && absence === 'task')
+
 function describeKnown(tallies: readonly NamedTally[]): string[] {
   const known = tallies.filter(({ up, down }) => up + down > 0)
-  const parts = known.map(({ noun, up, down }) => `${down > 0 ? `${up} of ` : ''}${formatCount(up + down, noun)}`)
-  const total = known.reduce((sum, { up, down }) => sum + up + down, 0)
-  return total === 0 ? [] : [`${formatList(parts)} ${total === 1 ? 'is' : 'are'} up.`]
+  const parts = known.map(({ noun, up, total }) => `${up < total ? `${up} of ` : ''}${formatCount(total, noun)}`)
+  const isSingular = known.length === 1 && known[0]?.total === 1
+  return known.length === 0 ? [] : [`${formatList(parts)} ${isSingular ? 'is' : 'are'} up.`]
 }
 
-function describeUnknown(tallies: readonly NamedTally[]): string[] {
-  const parts = tallies.flatMap(({ noun, unknown }) => (unknown > 0 ? formatCount(unknown, noun) : []))
-  return parts.length === 0 ? [] : [`The state of ${formatList(parts)} is unknown.`]
+/** The `unprobed` applications of running guests have a sentence of their own. */
+function describeUnknown({ hosts, guests, applications }: Counts, unprobed: number): string[] {
+  const unlisted = applications.unknown - unprobed
+  const parts = [formatCount(guests.unknown, 'guest'), ...(unlisted > 0 ? [formatCount(unlisted, 'application')] : [])]
+  return [
+    hosts.unknown > 0 && `The state of ${formatCount(hosts.unknown, 'host')} is unknown.`,
+    guests.unknown > 0 &&
+      `The state of ${formatList(parts)} is unknown, because the watchdog has no recent status from Proxmox.`,
+  ].filter((sentence) => sentence !== false)
+}
+
+const DURING_TASK = 'during a backup, a migration or another task'
+const WHILE_HOST_IS_AWAY = 'while a host is down, starting or in maintenance'
+/** These words complete "is not checked", by the code of the reason. The guest's screen explains any other. */
+const UNPROBED_WORDS: Readonly<Record<string, string>> = {
+  locked: DURING_TASK,
+  task: DURING_TASK,
+  node: WHILE_HOST_IS_AWAY,
+  host: WHILE_HOST_IS_AWAY,
+  'not-leader': 'by this instance, which is not the leader',
+  'power-failure': 'during a power failure',
+  'guest-patching': 'while a guest is being patched',
+  storage: 'while a storage is unavailable',
+  'self-isolated': 'while the watchdog’s network is down',
+}
+
+function countUnprobed(guests: readonly AssessedGuest[]): number {
+  return guests.flatMap(({ tile }) => tile.applications).filter(({ state }) => state === 'unknown').length
+}
+
+/** Says why the applications of running guests are not checked, with one sentence for each reason. */
+function describeUnprobed(guests: readonly AssessedGuest[]): string[] {
+  const byReason = Map.groupBy(guests, ({ unprobedReason: code }) =>
+    code === undefined ? 'yet' : (UNPROBED_WORDS[code] ?? 'now'),
+  )
+  return [...byReason].flatMap(([reason, some]) => {
+    const count = countUnprobed(some)
+    return count === 0 ? [] : `${formatCount(count, 'application is', 'applications are')} not checked ${reason}.`
+  })
 }
 
 /** Says what the summary does not cover. */
@@ -239,13 +299,13 @@ function listBlindSpots(site: Site): string[] {
   const bare = site.guests.filter(({ lacksApplication }) => lacksApplication)
   // The watchdog's own guest needs no application, and a tag is mentioned anyway.
   const isBareWorthNoting = bare.some(({ isWatched, runsWatchdog }) => isWatched && !runsWatchdog)
-  const excused = running.flatMap(({ tile, isExcused }) => (isExcused ? tile.applications : []))
-  const unchecked = excused.filter(({ state }) => state === 'unknown').length
+  const inTask = listGuestsInTask(site).length
   const off = running.flatMap(({ tile }) => tile.applications).filter(({ state }) => state === 'off').length
   return [
     unreadClusters.length > 0 && `The state of the guests in ${formatList(unreadClusters)} is unknown.`,
     off > 0 && `${formatCount(off, 'application is', 'applications are')} off, as you allow.`,
-    unchecked > 0 && `${formatCount(unchecked, 'application is', 'applications are')} not checked now.`,
+    inTask > 0 && `${formatCount(inTask, 'guest is', 'guests are')} off ${DURING_TASK}.`,
+    ...describeUnprobed(running.filter(({ isExcused }) => isExcused)),
     silenced > 0 && `${formatCount(silenced, 'guest is', 'guests are')} not watched because of a tag.`,
     isBareWorthNoting && `No application is watched in ${formatCount(bare.length, 'guest')}.`,
   ].filter((sentence) => sentence !== false)

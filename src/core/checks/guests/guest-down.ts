@@ -126,7 +126,7 @@ const guestStopped: CheckAlert = {
   subjectKind: 'guest',
   description:
     'A guest without "Start at boot" has stopped without a task, and has an application that rings but may be off.',
-  firstStep: words`If you did not shut it down, ${start('start it in Proxmox', 'press')} and check the node’s journal.`,
+  firstStep: words`If you did not shut it down, ${start('start it in Proxmox', 'press', 'start it here or in Proxmox')} and check the node’s journal.`,
   forMs: 3 * MINUTE,
   keepFiringMs: 0,
   isReportedOnce: true,
@@ -159,7 +159,7 @@ const guestOffAfterReboot: CheckAlert = {
   subjectKind: 'guest',
   description:
     'A guest without "Start at boot" ran until you rebooted its node, has stayed off, and has an application that rings.',
-  firstStep: words`${start('Start the guest in Proxmox', 'Press')}, and turn on "Start at boot" in its Options. To leave it off, tag it no-alert.`,
+  firstStep: words`${start('Start the guest in Proxmox', 'Press', 'Start the guest here or in Proxmox')}, and turn on "Start at boot" in its Options. To leave it off, tag it no-alert.`,
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
   everyTime: true,

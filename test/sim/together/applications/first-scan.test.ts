@@ -122,6 +122,17 @@ deepTest(
   },
 )
 
+test('the words of the first run do not return if the watchdog restarts after its first scan', async () => {
+  const { site, wait, daemon, look, waitForScan } = await install({ alerts: { disable: ['PveGuestNotBackedUp'] } })
+  expect((await look()).headline.sentence).toContain('is reading your guests')
+  await waitForScan()
+  const earlier = daemon()
+  site.watchdog.kill()
+  await wait(1, () => daemon() !== earlier && daemon()?.applicationChoices()?.getFirstScan() !== undefined)
+  expect(daemon().applicationChoices().getFirstScan()).toBeDefined()
+  expect(JSON.stringify((await look()).headline)).not.toContain('Next,')
+})
+
 deepTest('the first scan ends on a node without guests', async () => {
   const { site, waitForScan } = await install()
   site.cluster.guests.splice(0)

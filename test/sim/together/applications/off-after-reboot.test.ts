@@ -109,3 +109,16 @@ test('the overview offers to start each guest that a reboot has left off, and do
   ])
   expect(guests.filter(({ group }) => group === 'trouble').map(({ vmid }) => vmid)).toEqual([101, 103])
 })
+
+test('a guest that a reboot has left off counts as down, and its card points to its own button', async () => {
+  const night = await openNight(LONE, { guests: [CHECKED] })
+  night.to('postgres', 'guest-shutdown')
+  await night.wait(1)
+  await night.reboot(12)
+  const { problems, headline } = await createOverviewBuilder(night.daemon())()
+  expect(headline.note).toBe('1 host, 2 of 3 guests and 0 of 1 application are up.')
+  expect(problems.find(({ title }) => title.includes('stayed off'))).toMatchObject({
+    remedy: { order: 'start-guest' },
+    detail: expect.stringContaining('Start the guest here or in Proxmox'),
+  })
+})

@@ -72,8 +72,8 @@ deepTest('a backup leaves the headline green, and the watchdog’s own guest nee
   await wait(1.5)
   expect((await look()).headline).toEqual({
     tone: 'ok',
-    sentence: '1 host, 5 guests and 1 application are up.',
-    note: '1 application is not checked now. No application is watched in 3 guests.',
+    sentence: '1 host, 5 guests and 1 of 2 applications are up.',
+    note: '1 application is not checked during a backup, a migration or another task. No application is watched in 3 guests.',
   })
 })
 
@@ -120,4 +120,54 @@ deepTest.for([
   site.act({ kind: 'mains-off' })
   await wait(1)
   expect((await createOverviewBuilder(daemon())()).headline).toMatchObject({ problem: 'power', tone })
+})
+
+/** Reads the counts every ten seconds, and returns each sentence that they have had. */
+async function followCounts({ wait, look }, minutes: number): Promise<string[]> {
+  const sentences = new Set<string>()
+  for (let step = 0; step < minutes * 6; step += 1) {
+    await wait(1 / 6)
+    const { problem, sentence, note } = (await look()).headline
+    sentences.add(problem === undefined ? `${sentence} ${note}` : note)
+  }
+  return [...sentences]
+}
+
+test.for([
+  { guestStop: 'slow', ha: 'no' },
+  { guestStop: 'quickest', ha: 'yes' },
+])('the guests of a node that is shut down stay in the totals: %j', async (traits) => {
+  const night = await openPage({ spec: { nodes: '3', ...traits }, guest: { onboot: true } })
+  const { site, guest, look, daemon } = night
+  const [totals] = /\d+ guests/.exec((await look()).headline.sentence)
+  site.act({ kind: 'shutdown', host: guest.node })
+  const sentences = await followCounts(night, 3)
+  const { summary } = await assessSite(daemon(), buildStatusView(daemon(), []), currentClusters(daemon()))
+  // A dashboard leaves them out, unless HA should be running them.
+  expect(summary.guests.down).toBe(traits.ha === 'yes' ? 1 : 0)
+  expect(sentences.filter((each) => !each.includes(totals) || !each.includes('2 applications'))).toEqual([])
+  expect(sentences.at(-1)).toMatch(/^2 of 3 hosts, \d of \d guests and \d of 2 applications are up\.$/)
+})
+
+test('a power failure explains why applications are not checked, and what it has shut down is never unknown', async () => {
+  const night = await openPage({ spec: { nodes: '1', upses: 'one' } })
+  night.site.act({ kind: 'mains-off' })
+  const sentences = await followCounts(night, 14)
+  expect(sentences).toContain('1 host and 4 guests are up. 2 applications are not checked during a power failure.')
+  expect(sentences.at(-1)).toBe('0 of 1 host, 0 of 4 guests and 0 of 2 applications are up.')
+  expect(sentences.join()).not.toContain('unknown')
+})
+
+test('a guest that is off for its migration stays in the totals, and the headline stays green', async () => {
+  const { site, guest, wait, look } = await openPage({ guest: { onboot: true } })
+  site.atThisMoment(() =>
+    addTask(site.world, site.cluster, { node: 'pve1', type: 'qmigrate', id: '103', forMs: 600_000 }),
+  )
+  Object.assign(guest, { lock: 'migrate', running: false })
+  await wait(1.5)
+  expect((await look()).headline).toMatchObject({
+    tone: 'ok',
+    sentence: '1 host, 3 of 4 guests and 1 of 2 applications are up.',
+    note: expect.stringContaining('1 guest is off during a backup, a migration or another task.'),
+  })
 })
