@@ -378,7 +378,7 @@ paths:
         - name: host
           in: query
           required: false
-          description: return only events for this host and the guests that are on it
+          description: return only events for this host and the guests that were on it at the time
           schema: { type: string, maxLength: 255 }
         - name: code
           in: query
@@ -464,7 +464,7 @@ paths:
         - name: host
           in: query
           required: false
-          description: return only events for this host and the guests that are on it
+          description: return only events for this host and the guests that were on it at the time
           schema: { type: string, maxLength: 255 }
         - name: code
           in: query

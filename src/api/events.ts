@@ -27,7 +27,11 @@ function explainRemovedParameter(issue: z.core.$ZodRawIssue): string | undefined
 
 export const eventsQuery = z.strictObject(
   {
-    host: z.string().max(255).optional().describe('return only events for this host and the guests that are on it'),
+    host: z
+      .string()
+      .max(255)
+      .optional()
+      .describe('return only events for this host and the guests that were on it at the time'),
     code: z.string().max(64).optional().describe('return only events with this code'),
     operation: z.string().max(64).optional().describe('return only events for this power operation'),
     since: isoTimestampSchema.optional().describe('return only events at or after this time'),

@@ -67,6 +67,7 @@ import type { PairService } from './pair/pair-service.ts'
 import type { ClusterClientsDeps } from './proxmox/clients.ts'
 import type { GuestAccess } from './proxmox/deps.ts'
 import { forgetOtherClusters } from './proxmox/forget-clusters.ts'
+import { findGuestHost } from './proxmox/guest-hosts.ts'
 import type { Recorder } from './support/recorder.ts'
 
 export type DaemonDeps = {
@@ -186,6 +187,7 @@ export class RunningDaemon implements Daemon {
       updates: () => this.#services.updates,
       flushAlerts: (limitMs) => this.#alertService?.path.flush(limitMs),
       state: initialState(journal.load(), components.policy, clock.now()),
+      findGuestHost: (guest) => findGuestHost(this, guest),
       onEvent: (event) => this.#publish(event),
       onDecided: (state, input, now, events) => deps.recorder?.recordDecision(state, input, now, events),
       onInboxItems: (incoming, committed) => {

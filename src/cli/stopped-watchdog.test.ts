@@ -37,6 +37,15 @@ test('events reads the state file of a stopped watchdog, and finds a host in any
   expect(err).toContain('The watchdog is not running')
 })
 
+test('the events of a host include those of its guests, also while the watchdog is stopped', async () => {
+  const store = openState()
+  const facts = { guest: 'main/qemu/100', guestHost: 'pve2' }
+  store.commit([], [{ code: 'guest-hung', severity: 'warning', at: timestampAt(1), sentence: 'web hangs.', facts }])
+  store.close()
+  expect((await ask('events', '--host', 'pve2')).out).toContain('web hangs.')
+  expect((await ask('events', '--host', 'pve3')).out).not.toContain('web hangs.')
+})
+
 test('events leaves the state file alone if a watchdog has it open but does not respond', async () => {
   const store = openState()
   const ended = await ask('events').finally(() => store.close())

@@ -48,6 +48,8 @@ export type EngineDeps = {
   /** The leader election. Undefined on a standalone instance. */
   readonly leadership?: Leadership
   readonly state: State
+  /** Returns the host that a guest such as `main/qemu/100` is on now, if that is known. */
+  readonly findGuestHost?: (guest: string) => string | undefined
   /** Called for each event after the engine has tried to store it, whether or not the write succeeded. */
   readonly onEvent: (event: Event) => void
   /** Called with the arguments and events of each decision, after its effects have started. It must not throw. */
@@ -194,12 +196,19 @@ export class Engine {
     this.#storeRetryTimer.cancel()
   }
 
+  /** A guest may move, so its events record where it was. The core's state does not know that. */
+  #withGuestHost(event: Event): Event {
+    const guest = event.guest ?? event.facts?.guest
+    const guestHost = guest && this.#deps.findGuestHost?.(guest)
+    return guestHost ? { ...event, facts: { ...event.facts, guestHost } } : event
+  }
+
   #processInput(input: Input): void {
     if (this.#closing.signal.aborted) return
     const { leadership, clock, updates } = this.#deps
     const [now, updateStep] = [clock.now(), updates?.()?.step]
-    const decision =
-      leadership?.decide(this.state, input, now, updateStep) ?? decide(this.state, input, now, updateStep)
+    const decided = leadership?.decide(this.state, input, now, updateStep) ?? decide(this.state, input, now, updateStep)
+    const decision = { ...decided, events: decided.events.map((event) => this.#withGuestHost(event)) }
     const stateBefore = this.state
     const previous = this.#stateKeeper.isFlushed
     const { outcome, incoming } = this.#stateKeeper.applyDecision(decision)
@@ -215,7 +224,7 @@ export class Engine {
     for (const effect of decision.effects)
       this.#runEffect(isNotStored ? withNotStoredWarning(effect) : effect, outcome.ok)
     this.#wakeTimer.set(decision.wakeAt)
-    this.#deps.onDecided?.(stateBefore, input, now, decision.events)
+    this.#deps.onDecided?.(stateBefore, input, now, decided.events)
     if (incoming.length > 0) this.#deps.onInboxItems?.(incoming, outcome.ok)
     if (outcome.ok && previous) return
     if (outcome.ok) this.#recordStoreHealth(true, 'The state database is writable again.')

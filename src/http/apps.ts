@@ -25,7 +25,6 @@ import { checkCurrentClusters } from './views/cluster-models.ts'
 import { loadDryRunRecord } from './views/dry-run-record.ts'
 import { toEventQuery, toEventsView } from './views/events.ts'
 import { assessSite } from './views/headline.ts'
-import { listHostGuests } from './views/host-guests.ts'
 import { buildHostReport } from './views/hosts.ts'
 import { listDeviceViews, listOutletViews } from './views/power.ts'
 import { listProblemViews } from './views/problems.ts'
@@ -97,8 +96,7 @@ function addReadRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.events.path, async (context) => {
     const query = validateInput(eventsQuery, context.req.query())
     if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
-    const hostGuests = listHostGuests(daemon, query.value.host)
-    return context.json(toEventsView(await daemon.events({ ...toEventQuery(query.value), hostGuests })))
+    return context.json(toEventsView(await daemon.events(toEventQuery(query.value))))
   })
   app.get(ROUTES.dryRunRecord.path, async (context) => context.json({ record: await loadDryRunRecord(daemon) }))
   app.get(ROUTES.outlets.path, (context) => {

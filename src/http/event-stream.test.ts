@@ -1,7 +1,5 @@
 import { type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { healthyViews } from '../../test/faces/cluster-situation.ts'
-import { FakeCluster } from '../../test/faces/fake-cluster.ts'
 import { call, startTestServer, type TestServer, until } from '../../test/faces/serving.ts'
 import { eventListSchema, eventSchema } from '../api/events.ts'
 
@@ -106,14 +104,12 @@ describe('the event stream', () => {
 })
 
 it('the events of a host include those of the guests on it, in the history and in the stream', async () => {
-  const cluster = new FakeCluster(healthyViews())
-  served.daemon.watched = [cluster]
   const { seen } = await follow('?host=pve2')
-  for (const guest of ['qemu/100', 'qemu/101'])
-    served.daemon.report('guest-hung', `${guest} hangs.`, { facts: { guest: `${cluster.cluster}/${guest}` } })
+  for (const guestHost of ['pve1', 'pve2'])
+    served.daemon.report('guest-hung', `A VM on ${guestHost} hangs.`, { facts: { guestHost } })
   served.daemon.report('host-up', 'pve2 responds.', { host: 'pve2' })
   await until(() => seen.includes('pve2 responds.'))
-  expect(seen).toEqual(['qemu/101 hangs.', 'pve2 responds.'])
+  expect(seen).toEqual(['A VM on pve2 hangs.', 'pve2 responds.'])
   const { events } = eventListSchema.parse(await (await fetch(`${served.url}/api/v1/events?host=pve2`)).json())
   expect(events.map(({ sentence }) => sentence)).toEqual(seen)
 })

@@ -9,7 +9,6 @@ import { createBaseApp } from './base-app.ts'
 import { errorResponse, validateInput } from './responses.ts'
 import { formatEventFrame, streamEvents } from './server-sent-events.ts'
 import { toEventView } from './views/events.ts'
-import { listHostGuests } from './views/host-guests.ts'
 
 type Query = z.output<typeof streamQuery>
 
@@ -40,28 +39,26 @@ export function createEventStreamApp(daemon: Daemon, closing: AbortSignal, onFau
         tail.close()
         openStreams.delete(tail)
       })
-      void writeEvents(daemon, tail, query.value, out)
+      void writeEvents(tail, query.value, out)
         .catch(onFault ?? (() => {}))
         .then(() => out.end())
     })
   })
 }
 
-async function writeEvents(daemon: Daemon, tail: EventTail, query: Query, out: Writable): Promise<void> {
+async function writeEvents(tail: EventTail, query: Query, out: Writable): Promise<void> {
   // This comment line is sent immediately, so that the client knows that its subscription is active.
   out.write(': following\n\n')
   for await (const streamedEvent of tail) {
-    if (!matchesQuery(daemon, streamedEvent, query)) continue
+    if (!matchesQuery(streamedEvent, query)) continue
     const event = toEventView(streamedEvent)
     await new Promise((resolve) => out.write(formatEventFrame(event, event.id), resolve))
   }
 }
 
-function matchesQuery(daemon: Daemon, event: Event, query: Query): boolean {
-  const guest = event.guest ?? event.facts?.guest
-  const isOfGuestOnHost = () => guest !== undefined && listHostGuests(daemon, query.host).includes(guest)
+function matchesQuery(event: Event, query: Query): boolean {
   return (
-    (query.host === undefined || event.host === query.host || isOfGuestOnHost()) &&
+    (query.host === undefined || event.host === query.host || event.facts?.guestHost === query.host) &&
     (query.code === undefined || event.code === query.code) &&
     (query.operation === undefined || event.operation === query.operation)
   )

@@ -161,8 +161,8 @@ export type StoredEvent = Event & { readonly id: number }
  */
 export type EventQuery = {
   readonly host?: string
-  /** The guests, such as `main/qemu/100`, whose events count as those of `host`. */
-  readonly hostGuests?: readonly string[]
+  /** Whether the events of a guest count as those of `host` if the guest was on it at the time. */
+  readonly includesGuests?: boolean
   readonly code?: string
   readonly operation?: string
   /** The earliest wall clock time to include. */

@@ -71,14 +71,14 @@ describe('querying events', () => {
         sampleEvent('a', { host: 'pve1', at: timestampAt(10), operation: 'i1' }),
         sampleEvent('b', { host: 'pve2', at: timestampAt(20), severity: 'info', code: 'host-up' }),
         sampleEvent('c', { host: 'pve1', at: timestampAt(30), severity: 'info', code: 'host-up' }),
-        sampleEvent('d', { host: undefined, at: timestampAt(40), code: 'storm', facts: { guest: 'main/qemu/100' } }),
+        sampleEvent('d', { host: undefined, at: timestampAt(40), code: 'storm', facts: { guestHost: 'pve1' } }),
       ],
     )
     expect(sentences()).toEqual(['d', 'c', 'b', 'a'])
     expect(sentences({ host: 'pve1' })).toEqual(['c', 'a'])
-    expect(sentences({ host: 'pve1', hostGuests: ['main/qemu/100'] })).toEqual(['d', 'c', 'a'])
-    expect(sentences({ host: 'pve1', hostGuests: ['main/qemu/100'], code: 'host-up' })).toEqual(['c'])
-    expect(sentences({ host: 'pve1', hostGuests: ['other/qemu/100'] })).toEqual(['c', 'a'])
+    expect(sentences({ host: 'pve1', includesGuests: true })).toEqual(['d', 'c', 'a'])
+    expect(sentences({ host: 'pve1', includesGuests: true, code: 'host-up' })).toEqual(['c'])
+    expect(sentences({ host: 'pve2', includesGuests: true })).toEqual(['b'])
     expect(sentences({ code: 'host-up' })).toEqual(['c', 'b'])
     expect(sentences({ severity: 'critical' })).toEqual(['d', 'a'])
     expect(sentences({ sinceWallMs: timestampAt(20).wallMs })).toEqual(['d', 'c', 'b'])

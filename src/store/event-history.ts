@@ -12,8 +12,8 @@ export type StoredEvent = Event & { readonly id: number }
  */
 export type EventQuery = {
   readonly host?: string
-  /** The guests, such as `main/qemu/100`, whose events count as those of `host`. */
-  readonly hostGuests?: readonly string[]
+  /** Whether the events of a guest count as those of `host` if the guest was on it at the time. */
+  readonly includesGuests?: boolean
   readonly code?: string
   readonly severity?: Severity
   readonly operation?: string
@@ -30,8 +30,7 @@ export type EventQuery = {
 export const MAX_PAGE_SIZE = 10_000
 
 /** One row with corrupt facts must not fail the whole query. */
-const HOST_OR_GUEST_CONDITION =
-  "(host = ? or iif(json_valid(facts), facts ->> 'guest', null) in (select value from json_each(?)))"
+const HOST_OR_GUEST_CONDITION = "(host = ? or iif(json_valid(facts), facts ->> 'guestHost', null) = ?)"
 
 const FILTER_CONDITIONS = {
   code: 'code = ?',
@@ -47,13 +46,13 @@ const FILTER_CONDITIONS = {
 export function readEvents(database: DatabaseSync, query: EventQuery): StoredEvent[] {
   const conditions: string[] = []
   const values: SQLInputValue[] = []
-  const { host, hostGuests = [] } = query
-  if (host !== undefined && hostGuests.length === 0) {
+  const { host, includesGuests } = query
+  if (host !== undefined && !includesGuests) {
     conditions.push('host = ?')
     values.push(host)
   } else if (host !== undefined) {
     conditions.push(HOST_OR_GUEST_CONDITION)
-    values.push(host, JSON.stringify(hostGuests))
+    values.push(host, host)
   }
   for (const [field, condition] of Object.entries(FILTER_CONDITIONS)) {
     const value = query[field as keyof typeof FILTER_CONDITIONS]

@@ -73,7 +73,7 @@ export class FakeDaemon implements Daemon {
       (event) =>
         (query.host === undefined ||
           event.host === query.host ||
-          query.hostGuests?.includes(event.facts?.guest ?? '')) &&
+          (query.includesGuests && event.facts?.guestHost === query.host)) &&
         (query.code === undefined || event.code === query.code) &&
         (query.operation === undefined || event.operation === query.operation) &&
         (query.sinceWallMs === undefined || event.at.wallMs >= query.sinceWallMs) &&

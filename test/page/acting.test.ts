@@ -139,8 +139,11 @@ test('a problem is ignored for its guest, is listed with who did it, and returns
   await page.goto(`${site().url}#/alerts`)
   const list = card(page, 'Silences and ignored alerts')
   await shows(list, /app3 \(102\).* is down.*ignored · by web:deputy/)
-  await act(list, 'Stop ignoring')
-  await button(row(card(page, 'Firing alerts'), 'app3'), 'Ignore for this guest').waitFor()
+  await button(list, 'Stop ignoring').waitFor()
+  await row(card(page, 'Firing alerts'), 'app3').getByRole('link').click()
+  await shows(card(page, 'Problem'), /app3 \(102\).* is down.*for \d.* · ignored.*Stop ignoring.*Runbook/)
+  await act(card(page, 'Problem'), 'Stop ignoring')
+  await button(card(page, 'Problem'), 'Ignore for this guest').waitFor()
   await site().lab.applyAction({ kind: 'guest-start', guest: 'app3' })
 })
 

@@ -126,7 +126,7 @@ function buildGuestStart(cluster: Cluster, guest: Guest, loss: LossCause, atMs: 
     code: 'guest-started',
     severity: 'info',
     at: toInstant(atMs),
-    facts: { guest: toGuestKey(cluster, guest), loss },
+    facts: { guest: toGuestKey(cluster, guest), guestHost: guest.node, loss },
     sentence: `The watchdog has started ${formatGuestName(guest)}.`,
   }
 }

@@ -78,8 +78,6 @@ async function readStoredEvents(
   })
   if (!stored.ok) return stored
   cli.terminal.err('The watchdog is not running, so the events are read from its state file.')
-  if (query.host !== undefined)
-    cli.terminal.err('The events of the host’s guests are listed only while the watchdog runs.')
   return { ok: true, value: toEventsView(stored.events) }
 }
 

@@ -11,6 +11,18 @@ export function convertEvent({ code, host, sentence }: OldEvent): { sentence: st
   return { sentence: shortenGuestNames(sentence), ...(isReboot && { facts: { action: 'reboot' } }) }
 }
 
+/**
+ * Lists the node on which each guest, such as `main/qemu/100`, has last run. Its old events did not say where it was, so
+ * they are listed under the host of that name. `key` and `value` are those of a stored reading.
+ */
+export function listGuestNodes(key: string, value: unknown): [guest: string, node: string][] {
+  const [cluster, name] = key.split('/')
+  if (name !== 'guest-runs' || !isRecord(value)) return []
+  return Object.entries(value).flatMap(([id, run]) =>
+    isRecord(run) && typeof run.node === 'string' ? [[`${cluster}/${id}`, run.node]] : [],
+  )
+}
+
 /** Converts the annotations of one of the watchdog's own alerts. */
 export function convertAnnotations(annotations: unknown): unknown {
   if (!isRecord(annotations)) return annotations

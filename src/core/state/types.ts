@@ -577,6 +577,8 @@ export type EventFacts = {
   readonly action?: string
   /** The guest that the event is about, such as `main/qemu/100`. */
   readonly guest?: string
+  /** The host that the guest was on at that time. */
+  readonly guestHost?: string
   /** Set if an operator has ordered the reset of the guest. */
   readonly isOrdered?: true
   /** Set if the guest that is being reset has failed for the third time within a day. */

@@ -122,7 +122,7 @@ export const ACTION_KEY = {
 export const EVENT_FACTS: Rule<EventFacts> = {
   ...keep('plannedAs', 'mode', 'loss', 'isOrdered', 'isRepeated', 'hasGuestReply'),
   ...codes('action'),
-  ...keys('guest', 'ups'),
+  ...keys('guest', 'guestHost', 'ups'),
   ...text('basis'),
   spared: 'name',
   absence: keep('fromMs', 'untilMs', 'cause'),

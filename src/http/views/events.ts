@@ -28,6 +28,7 @@ export function toEventQuery(query: z.output<typeof eventsQuery>): EventQuery {
   const { since, after, ...rest } = query
   return {
     ...rest,
+    includesGuests: true,
     sinceWallMs: since === undefined ? undefined : Date.parse(since),
     afterId: after,
   }

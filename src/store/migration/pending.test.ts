@@ -164,6 +164,23 @@ test('rows that cannot be read do not stop the migration, and are quarantined', 
   expect(query(file, "select key from entity where collection = 'later'")).toEqual([{ key: 'x' }])
 })
 
+test('the old events of a guest are listed under the node on which it last ran', () => {
+  const { directory, file } = unpackReleasedState('schema-4-abb7c6a', 'problems')
+  query(file, 'update event set host = null, facts = null where id <= 3')
+  query(file, `update event set facts = '{"guest":"far/qemu/100","loss":"oom"}' where id = 1`)
+  query(file, `update event set facts = '{"guest":"far/qemu/999"}' where id = 2`)
+  query(file, `update event set facts = '{"guest":' where id = 3`)
+  query(
+    file,
+    `insert into kept (kind, key, value) values ('reading', 'far/guest-runs', '{"qemu/100":{"node":"far1"}}')`,
+  )
+  const store = openOrFail(directory)
+  expect(store.events({ host: 'far1', includesGuests: true, limit: 10 }).events).toMatchObject([
+    { id: 1, facts: { guest: 'far/qemu/100', loss: 'oom' } },
+  ])
+  store.close()
+})
+
 test('the history keeps the facts that only its sentences had', () => {
   const { directory, file } = unpackReleasedState('schema-3-3772619', 'updating')
   query(file, "update timeline set kind = 'note', sentence = 'It came back by Alertmanager.' where id = 1")

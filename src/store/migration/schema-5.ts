@@ -6,6 +6,7 @@ import {
   convertEvent,
   FILING_NOTES,
   LOOPED_BACK_NOTES,
+  listGuestNodes,
   NO_CHANNEL_ERROR,
 } from '../../core/migration/history.ts'
 import type { FindAlert } from '../../core/migration/problems.ts'
@@ -26,6 +27,7 @@ export function planSchema5(database: DatabaseSync): Edit[] {
     ...planSilences(database),
     ...planRecords(database),
     ...planHistory(database),
+    ...(hasFactsColumn(database) ? planGuestHosts(database) : []),
   ]
 }
 
@@ -91,6 +93,20 @@ function planRecords(database: DatabaseSync): Edit[] {
   return (rows as { id: number; kind: string; key: string; json: string }[]).flatMap(({ id, kind, key, json }) =>
     planJson('update kept set value = ? where id = ?', id, json, (value) => convertRecord(kind, key, value, findAlert)),
   )
+}
+
+function planGuestHosts(database: DatabaseSync): Edit[] {
+  const readings = database.prepare("select key, value from kept where kind = 'reading'").all()
+  const nodes = new Map(readings.flatMap(({ key, value }) => listGuestNodes(String(key), parseJson(String(value)))))
+  const events = database.prepare("select id, facts ->> 'guest' as guest from event where json_valid(facts)").all() as {
+    id: number
+    guest: string
+  }[]
+  const sql = "update event set facts = json_set(facts, '$.guestHost', ?) where id = ?"
+  return events.flatMap(({ id, guest }): Edit[] => {
+    const node = nodes.get(guest)
+    return node === undefined ? [] : [[sql, node, id]]
+  })
 }
 
 /** The history can be large, so only the rows that may change are read. */
