@@ -99,7 +99,7 @@ export type CorrelationRule = {
    */
   readonly together?: {
     readonly title: (amount: number, nodes: readonly string[], guests: readonly string[]) => string
-    readonly over: (subjects: readonly string[]) => string
+    readonly over: (subjects: readonly string[], applicationCount: number) => string
   }
 }
 
@@ -136,7 +136,10 @@ const DEAD_DNS: readonly CauseSelector[] = [
 
 const DEAD_APPLICATIONS: CorrelationRule['together'] = {
   title: (_amount, _nodes, guests) => `Applications in ${formatNameList(guests)} are down`,
-  over: (names) => `The applications in ${formatNameList(names)} are no longer reported as down`,
+  over: (names, applicationCount) =>
+    names.length === 1 && applicationCount === 1
+      ? `The application in ${names[0]} is no longer reported as down`
+      : `The applications in ${formatNameList(names)} are no longer reported as down`,
 }
 
 /** Returns the rule of a notice that is one line for all nodes. Only the first node triggers a notification. */

@@ -1,10 +1,13 @@
+import { isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import type { PowerOutage } from '../../state/features/ups.ts'
 import { toGuestRecordKey } from '../down/guests.ts'
+import { findAlertGuest, findCheckContext } from '../down/site.ts'
 import type { GuestFate } from '../grouping/guests.ts'
 import type { ProblemRecord } from '../grouping/record.ts'
-import type { Site } from '../types.ts'
+import { getBeginMs } from '../grouping/types.ts'
+import type { ProblemAlert, Site } from '../types.ts'
 
-// This file says when an outage was over, by the ends of its down records.
+// This file says when an outage was over, by the ends of its down records or the history of its applications.
 
 /** Returns the time at which the cause had cleared, and everything that it had taken down was back. */
 export function findOverMs(
@@ -18,6 +21,36 @@ export function findOverMs(
   const clearedMs = powerFailure?.mainsBackAt?.wallMs ?? findGuestRepairMs(record) ?? goneMs
   const endsMs = Object.values(downEndsMs).map((endMs) => endMs ?? 0)
   return Math.min(Math.max(clearedMs, guestsBackMs, ...endsMs), now.wallMs)
+}
+
+/**
+ * Returns when the applications of a problem began to answer again, which is a minute or more before their alerts end.
+ * It is undefined if an alert has ended for another reason, or if the problem is not about applications.
+ */
+export function findApplicationsBackMs(
+  site: Site,
+  { cause, goneMs = site.now.wallMs }: ProblemRecord,
+  alerts: readonly ProblemAlert[],
+): number | undefined {
+  if (cause.kind !== 'group' || !isApplicationAlert(cause.labels?.alertname)) return undefined
+  const returnsMs = alerts
+    .filter(({ name }) => isApplicationAlert(name))
+    .map((alert) => listReturnsMs(site, alert).filter((backMs) => backMs > getBeginMs(cause)))
+  if (returnsMs.length === 0 || returnsMs.some(({ length }) => length === 0)) return undefined
+  return Math.min(Math.max(...returnsMs.flat()), goneMs)
+}
+
+/** Lists when each application of an alert last came back. The announcement of a restart stands for all in its guest. */
+function listReturnsMs(site: Site, { labels }: ProblemAlert): number[] {
+  const guest = findAlertGuest(site, labels)
+  const report = guest && findCheckContext(site, labels.cluster)?.evidence.applications?.describe(guest)
+  return (report?.applications ?? [])
+    .filter(({ id }) => id === (labels.application ?? id))
+    .flatMap(({ history = [] }) => {
+      const index = history.findLastIndex(({ state }) => state === 'down')
+      const next = history[index + 1]
+      return index >= 0 && next?.state === 'up' ? next.sinceMs : []
+    })
 }
 
 /** Returns when the guest was back, if the problem is about the failure of one guest. */

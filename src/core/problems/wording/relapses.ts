@@ -3,12 +3,12 @@ import type { AlertNames } from '../../alert-catalog/names.ts'
 import { assessGuest } from '../../assessment/assess.ts'
 import { capitalize } from '../../format.ts'
 import { findAlertGuest, findCheckContext } from '../down/site.ts'
-import { formatNameList, formatNamesWithState, listSubjectTitles } from '../format.ts'
+import { formatNameList, formatNamesWithState } from '../format.ts'
 import { listCurrentAlerts } from '../grouping/alerts.ts'
-import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import type { ProblemRecord } from '../grouping/record.ts'
 import type { ProblemContext, ProblemMember } from '../grouping/types.ts'
 import type { ProblemAlert } from '../types.ts'
+import { formatGroupEnd } from './group-end.ts'
 
 // An all-clear can leave long after one of its subjects came back. This file keeps it from naming one that is down again.
 
@@ -28,11 +28,9 @@ export function withoutRelapses<Member extends ProblemMember>(
   const relapsed = members.filter(({ alert }) => isDownAgain(site, alert, current)).map(({ alert }) => alert)
   if (relapsed.length === 0) return story
   const others = members.filter(({ alert }) => !relapsed.includes(alert))
-  const together = cause.kind === 'group' ? findCorrelationRule(others[0]?.alert.name)?.together : undefined
-  if (together !== undefined) {
-    const title = together.over(listSubjectTitles(others.map(({ alert }) => alert)))
-    return { record: { ...record, ending: { ...ending, title } }, members: others }
-  }
+  const groupTitle = formatGroupEnd(record, others)
+  if (groupTitle !== undefined)
+    return { record: { ...record, ending: { ...ending, title: groupTitle } }, members: others }
   const names = [...new Set(relapsed.map(nameSubject))]
   const isOnlyGuests = cause.hosts !== undefined && relapsed.every(({ name }) => !HOST_ALERTS.includes(name))
   const title = isOnlyGuests

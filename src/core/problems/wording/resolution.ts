@@ -18,13 +18,11 @@ import {
   formatRoundedDuration,
   formatStorageName,
   listGuestTitles,
-  listSubjectTitles,
   MAX_NAMES,
   splitTitle,
 } from '../format.ts'
 import { listCurrentAlerts } from '../grouping/alerts.ts'
 import { findCause, findLeadingDiskAlert, findLocalStorageNode } from '../grouping/causes.ts'
-import { findCorrelationRule } from '../grouping/correlation-rules.ts'
 import { describeGuestFates, type GuestFate, listGuestFates } from '../grouping/guests.ts'
 import {
   isAboutDelivery,
@@ -46,7 +44,8 @@ import {
 } from '../grouping/types.ts'
 import type { ProblemAlert } from '../types.ts'
 import { listAwaitedApplications } from './awaited-applications.ts'
-import { countGuests, findOverMs } from './outage-end.ts'
+import { formatGroupEnd } from './group-end.ts'
+import { countGuests, findApplicationsBackMs, findOverMs } from './outage-end.ts'
 import { listFrozenGuests } from './problem.ts'
 import { describeFailureCause, describeReboots } from './reboots.ts'
 
@@ -74,12 +73,14 @@ export function buildResolutionSummary(
   const alerts = members.map(({ alert }) => alert)
   const outsiders = listOpenOutsiders(site, cause, goneMs)
   const guests = countGuests(record, goneMs, fates)
-  const overMs = findOverMs(site, record, listEndedOutages(site, cause).at(-1), guests.backMs)
+  const overMs =
+    findApplicationsBackMs(site, record, alerts) ??
+    findOverMs(site, record, listEndedOutages(site, cause).at(-1), guests.backMs)
   // Only guests that took much longer than their hosts give the outage a second length.
   const backMs = overMs - goneMs < MINUTE_MS ? Math.max(goneMs, overMs) : goneMs
   const ending = describeEnding(
     site,
-    cause,
+    record,
     { goneMs, backMs },
     withoutOutlastedBoots(members).filter((member) => !isRepairNotice(member)),
   )
@@ -173,10 +174,11 @@ function hasOwnAlert({ guest }: GuestFate): boolean {
 
 function describeEnding(
   site: ProblemContext,
-  cause: Cause,
+  record: ProblemRecord,
   { goneMs, backMs }: { readonly goneMs: number; readonly backMs: number },
   members: readonly ProblemMember[],
 ): Pick<ResolutionSummary, 'title' | 'lines' | 'isClean' | 'namedGuests'> {
+  const { cause } = record
   const { host, cluster = '' } = cause
   const duration = formatRoundedDuration(backMs - cause.sinceMs)
   const isBack = (name: string) => (site.state.liveHosts[name]?.failures ?? 0) === 0
@@ -208,10 +210,8 @@ function describeEnding(
     ]
     return { title: `${host} is back after ${duration}`, lines, isClean: true }
   }
-  const together =
-    cause.kind === 'group' && members.length > 1 ? findCorrelationRule(members[0]?.alert.name)?.together : undefined
-  if (together !== undefined)
-    return { title: together.over(listSubjectTitles(members.map(({ alert }) => alert))), lines: [], isClean: true }
+  const groupTitle = members.length > 1 ? formatGroupEnd(record, members) : undefined
+  if (groupTitle !== undefined) return { title: groupTitle, lines: [], isClean: true }
   const node = findLocalStorageNode(site, cause.labels ?? {})
   const isActiveAgain = findClusterModel(site, cluster)?.storages.some(
     (entry) => entry.storage === cause.storage && entry.active === true && (node ?? entry.node) === entry.node,

@@ -63,9 +63,9 @@ test.each([
 })
 
 test.each([
-  ['its DNS', DNS],
-  ['its DNS and its web page', undefined],
-])('a name server that loses %s rings once, in one problem with the watchdog’s own alert', async (_, port) => {
+  ['its DNS', DNS, /The application in \S+ \(\d+\) is no longer/],
+  ['its DNS and its web page', undefined, /The applications in \S+ \(\d+\) are no longer/],
+])('a name server that loses %s rings once, in one problem with the watchdog’s own alert', async (_, port, end) => {
   const night = await openPihole()
   const { wait, act, phone } = night
   act('application-die', { port, how: 'timeout' })
@@ -75,7 +75,7 @@ test.each([
   const { length } = phone.posts
   act('application-revive')
   await wait(10)
-  expect(phone.posts.slice(length)).toMatchObject([{ status: 'resolved' }])
+  expect(phone.posts.slice(length)).toMatchObject([{ status: 'resolved', text: expect.stringMatching(end) }])
 })
 
 test.each([

@@ -212,7 +212,7 @@ test('the all-clear of two applications leaves out the one that is failing again
   act('application-die')
   actOnOther('application-revive')
   await wait(3)
-  expect(posts().at(-1)).toMatch(/^\S+ RESOLVED The applications in postgres \(101\) are/)
+  expect(posts().at(-1)).toMatch(/^\S+ RESOLVED The application in postgres \(101\) is/)
   expect(posts().at(-1)).not.toContain('minecraft')
 })
 

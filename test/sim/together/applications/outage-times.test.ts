@@ -12,6 +12,7 @@ test('the outage of an application has one beginning and one length, and its ale
   const diedMs = site.epochMs + site.time.nowMs
   act('application-die')
   await wait(15)
+  const revivedMs = site.epochMs + site.time.nowMs
   act('application-revive')
   await wait(5)
 
@@ -19,6 +20,8 @@ test('the outage of an application has one beginning and one length, and its ale
   const { startsMs, endsMs, incident } = allClear.message.alerts[0]
   const minutes = Math.round((endsMs - startsMs) / MINUTE_MS)
   expect(startsMs - diedMs).toBeLessThan(MINUTE_MS)
+  expect(endsMs - revivedMs).toBeGreaterThanOrEqual(0)
+  expect(endsMs - revivedMs).toBeLessThan(MINUTE_MS)
   expect(ring.message.alerts[0].startsMs).toBe(startsMs)
   expect(allClear.text).toContain(`about ${minutes} min`)
   const [row] = (await loadPastProblems(daemon())).problems

@@ -69,7 +69,7 @@ test.each(sample(['refuse', 'timeout', 'drop', 502]))(
     act('application-revive')
     await wait(4)
     expect(levels()).toEqual(['CRITICAL', 'RESOLVED'])
-    expect(posts()[1]).toMatch(/is responding again.*lasted about 1[67] min/s)
+    expect(posts()[1]).toMatch(/is responding again.*lasted about 16 min/s)
     expect(requests()).toEqual([])
   },
 )

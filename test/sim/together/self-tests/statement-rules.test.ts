@@ -80,6 +80,7 @@ test.each([
 
 test.each([
   ['Port 80 in webshop (100) is responding again.', ['webshop']],
+  ['The application in webshop (100) is no longer reported as down', ['webshop']],
   ['The applications in webshop (100) and wiki (102) are no longer reported as down', ['webshop']],
   ['wiki (102) is responding again on port 80, without a restart by the watchdog.', []],
 ])('the judge compares the all-clear "%s" with the applications', (line, subjects) => {

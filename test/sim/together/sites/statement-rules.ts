@@ -29,7 +29,7 @@ type Statement = keyof typeof STATEMENTS
 const ANSWERING = [
   // `compare` also judges 0.9.0 and earlier, whose applications "answer".
   /^(?:.* in )?(\w+ \(\d+\)) (?:is responding|answers) again/,
-  /^The applications in (.+) are no longer reported as down/,
+  /^The applications? in (.+) (?:is|are) no longer reported as down/,
 ]
 
 /** What the text of a message implies about the node in its title. The power button would shut a working node down. */
