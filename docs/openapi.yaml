@@ -350,6 +350,7 @@ paths:
                 type: object
                 properties:
                   host: { $ref: "#/components/schemas/Host" }
+                  onlyNode: { description: "the name of the Proxmox node, if the site has only one", type: string }
                   sentence: { description: a summary of the host’s state, type: string }
                   guards:
                     type: array
@@ -1696,6 +1697,7 @@ paths:
                 type: object
                 properties:
                   cluster: { type: string }
+                  onlyNode: { description: "the name of the Proxmox node, if the site has only one", type: string }
                   node: { type: string }
                   host: { description: the node’s host name in the watchdog’s configuration, type: string }
                   reboots:
@@ -1780,6 +1782,7 @@ paths:
                       required: [ id, at, sentence ]
                     description: oldest first
                   cluster: { type: string }
+                  onlyNode: { description: "the name of the Proxmox node, if the site has only one", type: string }
                   node: { type: string }
                   armed: { type: string, description: "the cluster-wide HA state: armed, standby, disarming, disarmed or unknown" }
                   online: { type: boolean }
@@ -5530,6 +5533,7 @@ components:
       properties:
         name: { type: string, description: the configured cluster name }
         ownName: { description: the cluster name reported by Proxmox, type: string }
+        onlyNode: { description: "the name of the Proxmox node, if the site has only one", type: string }
         trusted: { type: boolean, description: true if the data is recent and comes from a node with quorum; false if it is only the last known state }
         believed: { description: the node used as the source of the cluster-wide state, type: string }
         viewsAgree:

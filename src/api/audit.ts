@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { DAY_MS } from '../core/time.ts'
 import type { Route } from './route.ts'
-import { futureTimeSchema, pastTimeSchema } from './values.ts'
+import { futureTimeSchema, onlyNodeSchema, pastTimeSchema } from './values.ts'
 
 export const auditFindingSchema = z.object({
   code: z.string().describe('a stable code, listed in docs/audit.md'),
@@ -75,6 +75,7 @@ const watchdogClientStateSchema = z.enum(['active', 'closed', 'unknown'])
 
 const nodeWatchdogStatusSchema = armingProgressSchema.extend({
   cluster: z.string(),
+  onlyNode: onlyNodeSchema,
   node: z.string(),
   armed: z.string().describe('the cluster-wide HA state: armed, standby, disarming, disarmed or unknown'),
   online: z.boolean().optional(),

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { HISTORY_METRICS } from '../core/history/metrics.ts'
 import { TIMEFRAMES } from '../core/history/timeframe.ts'
 import type { Route } from './route.ts'
-import { isoTimestampSchema, pastTimeSchema, siteProblemSchema } from './values.ts'
+import { isoTimestampSchema, onlyNodeSchema, pastTimeSchema, siteProblemSchema } from './values.ts'
 
 export const guestSummarySchema = z.object({
   total: z.int().describe('the number of guests, excluding templates'),
@@ -207,6 +207,7 @@ export type ClusterReadFailure = z.infer<typeof readFailureSchema>
 export const clusterSchema = z.object({
   name: z.string().describe('the configured cluster name'),
   ownName: z.string().optional().describe('the cluster name reported by Proxmox'),
+  onlyNode: onlyNodeSchema,
   trusted: z
     .boolean()
     .describe('true if the data is recent and comes from a node with quorum; false if it is only the last known state'),

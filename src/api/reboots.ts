@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { REBOOT_CAUSES, type RebootCause } from '../core/reboots/types.ts'
 import { PLANNED_CYCLES } from '../core/state/features/power.ts'
 import type { Route } from './route.ts'
-import { pastTimeSchema } from './values.ts'
+import { onlyNodeSchema, pastTimeSchema } from './values.ts'
 
 const REBOOT_CAUSE_CODES = Object.keys(REBOOT_CAUSES) as [RebootCause, ...RebootCause[]]
 const rebootCauseSchema = z.enum(REBOOT_CAUSE_CODES)
@@ -47,6 +47,7 @@ export type Reboot = z.infer<typeof rebootSchema>
 
 export const rebootsResponse = z.object({
   cluster: z.string(),
+  onlyNode: onlyNodeSchema,
   node: z.string(),
   host: z.string().optional().describe('the node’s host name in the watchdog’s configuration'),
   reboots: z.array(rebootSchema).describe('newest first'),

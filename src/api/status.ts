@@ -8,7 +8,7 @@ import { deviceStatusSchema, outletSchema, powerOperationSchema, powerRequestSch
 import { problemSchema } from './problems.ts'
 import { protectionSchema } from './protection.ts'
 import { riskSchema } from './risks.ts'
-import { futureTimeSchema, isoTimestampSchema, pastTimeSchema } from './values.ts'
+import { futureTimeSchema, isoTimestampSchema, onlyNodeSchema, pastTimeSchema } from './values.ts'
 
 export const healthSchema = z.object({
   live: z.boolean().describe('whether the probe loop is running and the state can be written'),
@@ -124,6 +124,7 @@ export type Host = z.infer<typeof hostStatusSchema>
 
 export const hostReportSchema = z.object({
   host: hostStatusSchema,
+  onlyNode: onlyNodeSchema,
   sentence: z.string().optional().describe('a summary of the host’s state'),
   guards: z
     .array(guardRefusalSchema.extend({ holds: z.boolean() }))

@@ -48,3 +48,5 @@ export const siteProblemSchema = z.object({
   sentence: z.string().describe('a description of the problem'),
 })
 export type SiteProblem = z.infer<typeof siteProblemSchema>
+
+export const onlyNodeSchema = z.string().optional().describe('the name of the Proxmox node, if the site has only one')

@@ -88,3 +88,8 @@ export function formatRootCommand(command: string, lacksSudo: boolean | undefine
 
 export const withoutDurations = (text: string) => text.replace(/ \d+ (?:ms|s|min|h)\b/g, '')
 export const withoutFigures = (text: string) => withoutDurations(text).replace(/[\d.]+/g, '')
+
+/** Returns ` in cluster NAME`, or nothing on a site that has only one node. */
+export function formatClusterSuffix(cluster: string, onlyNode: string | undefined): string {
+  return onlyNode === undefined ? ` in cluster ${cluster}` : ''
+}

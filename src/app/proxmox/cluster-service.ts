@@ -27,6 +27,7 @@ import type { RebootVerdict } from '../../core/reboots/types.ts'
 import type { Risk } from '../../core/risk-catalog/risk.ts'
 import { getClusterFeeds } from '../../core/state/initial.ts'
 import { getPolicyIndex } from '../../core/state/policy-index.ts'
+import { findOnlyNode } from '../../core/state/single-node.ts'
 import type { Event } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
 import { guestDurationKey } from '../../core/ups/timing/measured-durations.ts'
@@ -246,6 +247,7 @@ export class ClusterService {
         toHoldTarget: this.#guests.toHoldTarget,
         evidence: (cluster) => ({
           ...this.#journalFindings.getFacts(cluster),
+          onlyNode: findOnlyNode(state()),
           ownsNoout: listSettingOwners(state(), cluster, 'noout').some(({ mustRevertSetting }) => mustRevertSetting),
           applications: this.#guests.getMonitor(cluster)?.applications,
           backupServers: this.#monitor?.listBackupServerFacts(),

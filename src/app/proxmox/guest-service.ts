@@ -14,6 +14,7 @@ import { isPossiblyBeingPatched } from '../../core/patching/inventory.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 import type { Witness } from '../../core/state/features/witnesses.ts'
 import { memoizeByIdentity } from '../../core/state/memoize.ts'
+import { findOnlyNode } from '../../core/state/single-node.ts'
 import { http } from '../../drivers/probes/http.ts'
 import { https } from '../../drivers/probes/https.ts'
 import { icmp } from '../../drivers/probes/icmp.ts'
@@ -206,9 +207,9 @@ export class GuestService {
   }: GuestOrderRequest): Result<{ monitor: GuestMonitor; guest: GuestModel }, CodedFailure<'not-found'>> {
     const monitor = this.getMonitor(cluster)
     const guest = monitor?.deps.model().guests.find((each) => each.id === id && !each.template)
-    return monitor && guest
-      ? { ok: true, monitor, guest }
-      : failure('not-found', `Cluster ${cluster} has no guest ${id}.`)
+    if (monitor && guest) return { ok: true, monitor, guest }
+    const owner = (monitor && findOnlyNode(monitor.deps.state())) ?? `Cluster ${cluster}`
+    return failure('not-found', `${owner} has no guest ${id}.`)
   }
 
   #monitors(): readonly GuestMonitor[] {

@@ -48,7 +48,7 @@ async function listGuests(cli: Cli, options: Options): Promise<ExitStatus> {
   return 'ok'
 }
 
-type GuestsWithSummary = GuestsResponse & { readonly guestCounts: GuestCountSummary }
+type GuestsWithSummary = GuestsResponse & { readonly guestCounts: GuestCountSummary; readonly onlyNode?: string }
 
 async function fetchGuests(
   client: Client,
@@ -66,8 +66,8 @@ async function fetchGuests(
     failed ?? {
       ok: true,
       value: replies.flatMap((reply, index) => {
-        const guestCounts = selectedClusters[index]?.guests
-        return reply.ok && guestCounts !== undefined ? [{ ...reply.value, guestCounts }] : []
+        const { guests: guestCounts, onlyNode } = selectedClusters[index] ?? {}
+        return reply.ok && guestCounts !== undefined ? [{ ...reply.value, guestCounts, onlyNode }] : []
       }),
     }
   )

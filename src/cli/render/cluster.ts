@@ -37,7 +37,9 @@ function problemLines({ troubles: problems }: Cluster, { paint, columns }: Canva
 }
 
 function clusterHeading(cluster: Cluster, { paint, columns }: Canvas): string {
-  const { name, nodes } = cluster
+  const { name, onlyNode, nodes, trusted } = cluster
+  if (onlyNode !== undefined)
+    return `${paint('bold', sanitizeLine(onlyNode))} ${trusted ? paint('green', 'is responding') : paint('red', 'is NOT RESPONDING')}`
   if (nodes.length === 0) return paint('bold', sanitizeLine(`Cluster ${name}`))
   return wrap(
     `${paint('bold', sanitizeLine(`Cluster ${name}`))} ${describeClusterState(cluster, paint)}`,

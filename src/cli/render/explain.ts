@@ -52,13 +52,14 @@ export function renderExplanation(report: HostReport, canvas: Canvas, allGuards 
   ].join('\n\n')
 }
 
-function hostHeading({ host }: HostReport, { paint, columns }: Canvas): string {
+function hostHeading({ host, onlyNode }: HostReport, { paint, columns }: Canvas): string {
   const since = host.since === undefined ? '' : ` for ${formatDurationText(host.since.agoMs)}`
   const verdict = paint(VERDICT_STYLE[host.verdict], host.verdict)
+  const clusterSuffix = onlyNode === undefined ? `, cluster ${host.cluster}` : ''
   const next = host.next === undefined ? 'No information yet.' : appendDeadline(host.next.sentence, host.next.due)
   return [
     wrap(
-      `${paint('bold', host.name)} ${since === '' ? 'is' : 'has been'} ${verdict}${since} (${host.address}, cluster ${host.cluster}).`,
+      `${paint('bold', host.name)} ${since === '' ? 'is' : 'has been'} ${verdict}${since} (${host.address}${clusterSuffix}).`,
       columns,
       '  ',
     ),

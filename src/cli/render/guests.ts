@@ -86,26 +86,24 @@ function guestNotes(guest: Guest): string[] {
  * Renders each cluster's guests, and warns if the data is stale. The guest counts match those of the `cluster` command.
  */
 export function renderGuests(
-  clusters: readonly (GuestsResponse & { readonly guestCounts?: GuestCountSummary | undefined })[],
+  clusters: readonly (GuestsResponse & {
+    readonly guestCounts?: GuestCountSummary | undefined
+    readonly onlyNode?: string
+  })[],
   canvas: Canvas,
 ): string {
   const { paint, columns } = canvas
-  const sections = clusters.map(({ cluster, trusted, guests, guestCounts }) => [
+  const sections = clusters.map(({ cluster, onlyNode, trusted, guests, guestCounts }) => [
     ...(trusted
       ? []
-      : [
-          paint(
-            'red',
-            wrap(`No node of cluster ${cluster} reports quorum. This is the last known state.`, columns, '  '),
-          ),
-        ]),
+      : [paint('red', wrap(`${describeSilence(cluster, onlyNode)} This is the last known state.`, columns, '  '))]),
     ...(guestCounts === undefined
       ? clusters.length > 1
         ? [paint('bold', sanitizeLine(`Cluster ${cluster}`))]
         : []
       : [
           wrap(
-            `${paint('bold', sanitizeLine(`Cluster ${cluster}`))}: ${formatGuestCounts(guestCounts, paint)}`,
+            `${paint('bold', sanitizeLine(onlyNode ?? `Cluster ${cluster}`))}: ${formatGuestCounts(guestCounts, paint)}`,
             columns,
             '  ',
           ),
@@ -114,4 +112,8 @@ export function renderGuests(
     ...(guests.length === 0 ? ['No matching guests.'] : guestsTable(guests, canvas)),
   ])
   return sections.map((lines) => lines.join('\n')).join('\n\n')
+}
+
+function describeSilence(cluster: string, onlyNode: string | undefined): string {
+  return onlyNode === undefined ? `No node of cluster ${cluster} reports quorum.` : `${onlyNode} is not responding.`
 }

@@ -1,5 +1,6 @@
 import type { NodeWatchdogStatusResponse } from '../../api/audit.ts'
 import { describeNodeWatchdog } from '../../api/text/node-watchdog.ts'
+import { formatClusterSuffix } from '../../core/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
@@ -11,7 +12,7 @@ import { findingLines } from './audit.ts'
  */
 export function renderNodeWatchdog(status: NodeWatchdogStatusResponse, canvas: Canvas): string {
   const { paint, columns } = canvas
-  const title = `${sanitizeLine(status.node)} in cluster ${sanitizeLine(status.cluster)}`
+  const title = sanitizeLine(`${status.node}${formatClusterSuffix(status.cluster, status.onlyNode)}`)
   const lines = [paint('bold', title) + (status.online === false ? paint('red', ' is offline') : '')]
   for (const [name, text] of describeNodeWatchdog(status)) {
     lines.push(wrap(`  ${name.padEnd(12)}${sanitizeLine(text)}`, columns, ' '.repeat(14)))

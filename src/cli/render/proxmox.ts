@@ -13,7 +13,9 @@ import { sanitizeLine } from '../text/paint.ts'
 export function renderProxmoxCheck(check: ClusterCheck, canvas: Canvas): string {
   const { paint, columns } = canvas
   const statusText = check.ok ? paint('green', 'ok') : paint('red', 'problems found')
-  const lines = [`${paint('bold', `Cluster ${sanitizeLine(check.cluster)}`)}: ${statusText}`]
+  const lines = [
+    `${paint('bold', sanitizeLine(findStandaloneNode(check) ?? `Cluster ${check.cluster}`))}: ${statusText}`,
+  ]
   for (const endpoint of check.endpoints) lines.push(...endpointLines(endpoint, canvas))
   if (check.endpoints.length === 0) lines.push('  No endpoint is configured, so the cluster cannot be checked.')
   if (check.features.length > 0) lines.push('', '  API token permissions:')
@@ -104,4 +106,9 @@ function featureLines({ feature, wanted, missing }: FeatureCheck, { paint, colum
       INDENT,
     ),
   ]
+}
+
+/** A node that reports its status without the name of a cluster is in none. */
+function findStandaloneNode({ endpoints: [first, ...others] }: ClusterCheck): string | undefined {
+  return others.length === 0 && first?.quorate !== undefined && first.clusterName === undefined ? first.node : undefined
 }

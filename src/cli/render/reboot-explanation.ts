@@ -22,16 +22,20 @@ const MAX_EARLIER_REBOOTS = 5
  * and any missing evidence.
  */
 export function renderRebootExplanation(
-  { cluster, node, host, reboots }: RebootsResponse,
+  { cluster, onlyNode, node, host, reboots }: RebootsResponse,
   boot: number,
   canvas: Canvas,
 ): string {
   const reboot = reboots.find((candidate) => candidate.boot === boot)
   const { paint } = canvas
   if (reboot === undefined) return ''
-  const hostSuffix = host === undefined || host === node ? '' : `, host ${host}`
+  const names = [
+    ...(onlyNode === undefined ? [`cluster ${cluster}`] : []),
+    ...(host === undefined || host === node ? [] : [`host ${host}`]),
+  ]
+  const suffix = names.length === 0 ? '' : ` (${sanitizeLine(names.join(', '))})`
   const began = `rebooted ${formatDurationText(reboot.began.agoMs)} ago, at ${formatLocalTime(reboot.began.at)}`
-  const heading = `${paint('bold', sanitizeLine(node))} (cluster ${sanitizeLine(cluster)}${sanitizeLine(hostSuffix)}) ${began}`
+  const heading = `${paint('bold', sanitizeLine(node))}${suffix} ${began}`
   const earlierReboots = reboots.filter((candidate) => candidate.boot < boot).slice(0, MAX_EARLIER_REBOOTS)
   const parts = [heading, ...verdictSections(reboot, canvas), ...earlierRebootsSection(earlierReboots, canvas)]
   return wrapLines(parts.join('\n\n'), canvas.columns)

@@ -289,7 +289,7 @@ function printEndpointStatus(
   } else if (typeof endpoint.trust === 'object') {
     dialogue.print('warning', describePinnedEndpoint(name, endpoint.url))
   } else {
-    const signer = endpoint.trust === 'ca' ? 'the cluster’s CA' : 'a public CA'
+    const signer = endpoint.trust === 'ca' ? 'the CA of Proxmox' : 'a public CA'
     dialogue.print('good', `${name} is reachable at ${endpoint.url}. Its certificate is signed by ${signer}.`)
   }
 }

@@ -38,7 +38,11 @@ export async function offerOptionalSteps(session: SetupSession, steps: Set<Setup
     { value: 'power', label: 'Use a smart strip, plug, PDU or BMC', hint: 'to power-cycle a dead host' },
     { value: 'ups', label: 'Use a UPS', hint: 'to shut down hosts during a power failure' },
     { value: 'ssh', label: 'Use SSH', hint: `${timerHint}for rolling updates and the node package` },
-    { value: 'pbs', label: 'Watch the cluster’s Backup Server', hint: 'its snapshots, jobs and datastores' },
+    {
+      value: 'pbs',
+      label: `Watch ${loneNode === undefined ? 'the cluster’s' : 'your'} Backup Server`,
+      hint: 'its snapshots, jobs and datastores',
+    },
   ] as const
   const offers: Offer[] = []
   for (const choice of choices) {

@@ -14,10 +14,11 @@ import {
 import type { Configuration } from '../../config/configuration.ts'
 import { listVmMonitorFeatures, type ProxmoxFeature, ROOT_IN_VMS_WARNING } from '../../core/audit/access/features.ts'
 import { buildRoleCommands, buildRoles, formatFeaturesFlag } from '../../core/audit/access/role-commands.ts'
-import { formatList } from '../../core/format.ts'
+import { formatClusterSuffix, formatList } from '../../core/format.ts'
 import { SetupAbortedError } from './dialogue.ts'
 import { askForAdministrator, logIn } from './proxmox-login.ts'
 import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
+import { findLoneNode } from './ssh.ts'
 
 /**
  * Uses an administrator's session to grant the roles that `features` need. Asks for confirmation if the new roles would
@@ -80,7 +81,7 @@ export async function showPrivileges(session: SetupSession, before: Configuratio
     const { auth, cluster: name } = cluster.settings
     const roles = buildRoles(node)
     const lines = [
-      `The roles for ${auth.kind === 'token' ? auth.id : auth.username} in cluster ${name} grant these privileges:`,
+      `The roles for ${auth.kind === 'token' ? auth.id : auth.username}${formatClusterSuffix(name, findLoneNode(session))} grant these privileges:`,
       ...roles.map(
         ({ path, privileges, propagate }) => `  ${path}${propagate ? '' : ' only'}: ${privileges.join(', ')}`,
       ),
@@ -130,7 +131,7 @@ async function reconcileClusterPrivileges(
     const remedy = `Run \`${session.command('proxmox check')}\` to see why, and then \`${session.command('setup proxmox')}\`.`
     dialogue.print(
       'warning',
-      `Cluster ${settings.cluster} is not responding or rejects ${id}, so its privileges were not checked. ${remedy}`,
+      `${findLoneNode(session) ?? `Cluster ${settings.cluster}`} is not responding or rejects ${id}, so its privileges were not checked. ${remedy}`,
     )
     return undefined
   }

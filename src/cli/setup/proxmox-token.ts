@@ -279,7 +279,7 @@ async function createOrReplaceToken(
   if (!created.ok) return adminErrorToSetupFailure(admin, created)
   dialogue.print('good', `Created the token ${freeId}.`)
   if (expireS !== undefined) {
-    const notice = `It expires on ${formatTimestamp(expireS)}, because the cluster’s token policy requires an expiry.`
+    const notice = `It expires on ${formatTimestamp(expireS)}, because the token policy in Proxmox requires an expiry.`
     dialogue.print('plain', `${notice} The watchdog will warn you before then.`)
   }
   const displacedId = method === 'replace' ? requestedId : undefined

@@ -18,6 +18,7 @@ import { followReportedMoves, offerEndpointAddresses, recognizeNode } from './mo
 import type { ConfirmedNode } from './proxmox-login.ts'
 import { findConfiguredCluster, obtainAccess } from './proxmox-token.ts'
 import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
+import { findLoneNode } from './ssh.ts'
 
 const VERSION_REQUEST = { method: 'GET', path: '/version' } as const
 
@@ -104,7 +105,8 @@ async function reconnect(
     .sort((a, b) => size(b.survey) - size(a.survey))
   if (largest !== undefined) return { ...largest, name: settings.cluster }
   const reasons = results.flatMap(({ read }) => (read.ok ? [] : [read.sentence]))
-  session.dialogue.print('warning', [`Could not query any node in cluster ${settings.cluster}:`, ...reasons].join('\n'))
+  const target = findLoneNode(session) ?? `any node in cluster ${settings.cluster}`
+  session.dialogue.print('warning', [`Could not query ${target}:`, ...reasons].join('\n'))
   return undefined
 }
 

@@ -86,9 +86,12 @@ async function setUpClusterSsh(session: SetupSession, index: number): Promise<vo
   if (options.sshPort !== undefined) draft.set(['proxmox', index, 'ssh', 'port'], options.sshPort)
   installation.ensureStateDirectory(stateDirectory)
   if ((await testSshLogins(session, index)).ok) return
+  const loneNode = findLoneNode(session)
   dialogue.print(
     'plain',
-    `To let the watchdog log in to all nodes in cluster ${proxmox[index]?.cluster}, run this command as root on any one of them:`,
+    loneNode === undefined
+      ? `To let the watchdog log in to all nodes in cluster ${proxmox[index]?.cluster}, run this command as root on any one of them:`
+      : `To let the watchdog log in to ${loneNode}, run this command there as root:`,
   )
   dialogue.print('copy', `echo ${shellQuote(key.publicKey)} >> ${AUTHORIZED_KEYS_PATH}`)
   await session.attempt(async () => {

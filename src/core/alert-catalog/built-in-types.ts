@@ -91,7 +91,8 @@ export type AlertDefinition = Gravity & {
 
 export type ObservedAlert = AlertDefinition & {
   readonly kind: 'observed'
-  summary(subject: string, facts: AlertFacts, labels: Labels): string
+  /** `onlyNode` is set if the site has only one node, whose titles name no cluster. */
+  summary(subject: string, facts: AlertFacts, labels: Labels, onlyNode?: string): string
   /** Describes how the alert ended, unless the input that clears it does. */
   readonly resolution: string
 }

@@ -1,3 +1,4 @@
+import { formatClusterSuffix } from '../format.ts'
 import { MINUTE_MS, SECOND_MS } from '../time.ts'
 import type { ObservedAlert } from './built-in-types.ts'
 import type { CheckAlertName } from './names.ts'
@@ -35,9 +36,9 @@ export const GUEST_ALERTS = {
     hasOwnEvent: true,
     forMs: 0,
     keepFiringMs: 0,
-    summary: (subject, { guestTitle, hang }) => {
-      const [cluster, ...id] = subject.split('/')
-      return `VM ${guestTitle ?? id.join('/')} in cluster ${cluster} ${hang === 'of-process' ? 'does not respond' : 'is hung'}`
+    summary: (subject, { guestTitle, hang }, _labels, onlyNode) => {
+      const [cluster = '', ...id] = subject.split('/')
+      return `VM ${guestTitle ?? id.join('/')}${formatClusterSuffix(cluster, onlyNode)} ${hang === 'of-process' ? 'does not respond' : 'is hung'}`
     },
     resolution: 'The VM is no longer considered hung.',
   },
@@ -159,9 +160,9 @@ export const INSTANCE_ALERTS = {
     means: 'A node’s watchdog device was temporarily disarmed and could not be re-armed in time. Retries continue.',
     forMs: 0,
     keepFiringMs: 0,
-    summary: (subject) => {
-      const [cluster, node = 'a node'] = subject.split('/')
-      return `The watchdog device on ${node} in cluster ${cluster} is still disarmed`
+    summary: (subject, _facts, _labels, onlyNode) => {
+      const [cluster = '', node = 'a node'] = subject.split('/')
+      return `The watchdog device on ${node}${formatClusterSuffix(cluster, onlyNode)} is still disarmed`
     },
     resolution: 'The watchdog device is armed again.',
   },

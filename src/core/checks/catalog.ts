@@ -48,7 +48,7 @@ export function checkAlertLabels(name: string, subject: string): Labels {
   return alert === undefined ? {} : subjectLabels(alert.subjectKind, subject, alert.source)
 }
 
-export function checkAlertSummary(name: string, subject: string, naming: Naming = {}): string {
+export function checkAlertSummary(name: string, subject: string, naming: Naming = {}, onlyNode?: string): string {
   const alert = CHECK_ALERTS.get(name)
-  return alert === undefined ? name : formatCheckAlertSummary(alert, alert.source, subject, naming)
+  return alert === undefined ? name : formatCheckAlertSummary(alert, alert.source, subject, naming, onlyNode)
 }

@@ -56,6 +56,8 @@ export type ExternalFacts = {
   readonly crashes?: Readonly<Record<string, Instant>>
   /** What the power failure plan has taken out of service. The plan sends its own notifications about that. */
   readonly powerFailure?: PowerPlanImpact
+  /** The name that stands for the cluster in a text, if the whole site has only one node. */
+  readonly onlyNode?: string
   /** The configured hosts of the cluster. */
   readonly hosts?: readonly ClusterHost[]
   /** The hosts that have been matched to a cluster node, also before a restart of the watchdog. */

@@ -36,11 +36,17 @@ export function findSingleNodeCluster(state: State): string | undefined {
   return cluster !== undefined && others.length === 0 && isSingleNode(state, cluster) ? cluster : undefined
 }
 
+/** Returns the name that stands for the cluster in a text, if the whole site has only one node. */
+export function findOnlyNode(state: State): string | undefined {
+  const cluster = findSingleNodeCluster(state)
+  return cluster === undefined ? undefined : (getMeta(state).clusterNodes?.[cluster]?.[0] ?? 'Proxmox')
+}
+
 /** Rewords one of our sentences for a site with one node: `in cluster NAME` is dropped, and `cluster NAME` is the node. */
 export function wordForSingleNode(state: State, text: string): string {
   const cluster = findSingleNodeCluster(state)
-  if (cluster === undefined) return text
-  const node = getMeta(state).clusterNodes?.[cluster]?.[0] ?? 'Proxmox'
+  const node = findOnlyNode(state)
+  if (node === undefined) return text
   return text.replace(/( in )?(?<![\w-])[Cc]luster ([\w.-]*\w)/g, (match, preposition, name) => {
     if (name !== cluster) return match
     return preposition === undefined ? node : ''

@@ -9,6 +9,7 @@ import type {
   UpdateObservation,
 } from '../state/features/update-observation.ts'
 import type { HostUpdate } from '../state/features/updates.ts'
+import { findOnlyNode } from '../state/single-node.ts'
 import type { State } from '../state/types.ts'
 
 /**
@@ -42,7 +43,11 @@ export function buildHostContext(
   const clusterState = observation.clusterStates[cluster]
   const hostObservation = observation.hosts[host]
   if (clusterState === undefined || hostObservation === undefined) {
-    const sentence = `No node with quorum is responding in cluster ${cluster}. Run \`proxmox-watchdog cluster\` to see why.`
+    const finding =
+      findOnlyNode(state) === undefined
+        ? `No node with quorum is responding in cluster ${cluster}`
+        : `${host} is not responding`
+    const sentence = `${finding}. Run \`proxmox-watchdog cluster\` to see why.`
     return { ok: false, code: 'cluster-unknown', sentence }
   }
   const node = clusterState.nodes.find((candidate) => candidate.host === host)

@@ -16,6 +16,7 @@ import { planGuestStart } from '../../core/guests/start/starter.ts'
 import { failure } from '../../core/result.ts'
 import { Draft } from '../../core/state/draft.ts'
 import type { StartAction } from '../../core/state/features/guest-repairs.ts'
+import { findOnlyNode } from '../../core/state/single-node.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import type { Actions } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -98,11 +99,15 @@ export class GuestOrderService implements GuestOrders {
     return found.ok ? found.monitor.orderReset(found.guest, request.by) : found
   }
 
+  #nameCluster(cluster: string): string {
+    return findOnlyNode(this.#deps.state()) ?? `Cluster ${cluster}`
+  }
+
   #findVm({ cluster, guest: id }: GuestOrderRequest) {
     const monitor = this.#deps.getMonitor(cluster)
     if (monitor === undefined) return failure('no-such-cluster', `No Proxmox cluster named ${cluster} is configured.`)
     const guest = monitor.deps.model().guests.find((each) => each.id === id && each.type === 'qemu')
-    if (guest === undefined) return failure('no-such-target', `Cluster ${cluster} has no VM ${id}.`)
+    if (guest === undefined) return failure('no-such-target', `${this.#nameCluster(cluster)} has no VM ${id}.`)
     return { ok: true, monitor, guest } as const
   }
 
@@ -149,7 +154,7 @@ export class GuestOrderService implements GuestOrders {
     const model = buildClusterModel(watch.views(), clock.now(), watch.pollMs)
     const guest = model.guests.find((candidate) => candidate.id === id)
     if (guest === undefined)
-      return { hold: { code: 'no-such-target', sentence: `Cluster ${cluster} has no guest ${id}.` } }
+      return { hold: { code: 'no-such-target', sentence: `${this.#nameCluster(cluster)} has no guest ${id}.` } }
     const target = { cluster, ...toHoldTarget(guest, model) }
     const readiness = this.#deps.getReadiness(cluster)
     const hold =

@@ -9,6 +9,7 @@ import { checkPrivilege } from '../../core/guests/applications/restart-evidence.
 import type { OrderWarning } from '../../core/guests/order-warnings.ts'
 import { findPauseWarning, type GuestRemedy } from '../../core/guests/remedies.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
+import { findOnlyNode } from '../../core/state/single-node.ts'
 import { MINUTE_MS } from '../../core/time.ts'
 import type { GuestRemedies, OrderGate } from '../../ports/guest-orders.ts'
 import type { OrderResponse } from '../../ports/updates.ts'
@@ -84,7 +85,11 @@ export class GuestRemedyService implements GuestRemedies {
     const { state, clock, toHoldTarget } = monitor.deps
     const model = monitor.deps.model()
     const guest = model.guests.find(({ id }) => id === target.guest)
-    if (guest === undefined) return refuse('no-such-target', `Cluster ${cluster} does not list ${target.guest} now.`)
+    if (guest === undefined)
+      return refuse(
+        'no-such-target',
+        `${findOnlyNode(state()) ?? `Cluster ${cluster}`} does not list ${target.guest} now.`,
+      )
     if (guest.node !== target.node)
       return refuse('moved', `${formatGuestName(guest)} has moved to ${guest.node} since this message was sent.`)
     const [hold] = listActiveHolds(state(), 'guest-remedy', { cluster, ...toHoldTarget(guest, model) }, clock.now())

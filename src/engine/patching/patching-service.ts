@@ -17,6 +17,7 @@ import type { PatchReport } from '../../core/patching/run.ts'
 import type { Failure, Result } from '../../core/result.ts'
 import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
 import type { DependencyMap } from '../../core/state/features/dependencies.ts'
+import { findOnlyNode } from '../../core/state/single-node.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Actions, SnapshotActionRequest } from '../../ports/actions.ts'
 import type { ClusterWatch, RestorePoints } from '../../ports/cluster.ts'
@@ -70,7 +71,7 @@ export class PatchingService implements Patching {
     const models = this.#deps.watches().map((watch) => this.#buildModel(watch))
     if (models.length === 0) return refuse('No Proxmox cluster is configured: add `proxmox:` to the configuration.')
     const staleModel = models.find(({ trusted, sections }) => !trusted || sections.resources?.fresh !== true)
-    if (staleModel !== undefined) return noClusterDataFailure(staleModel.cluster)
+    if (staleModel !== undefined) return noClusterDataFailure(this.#deps.state(), staleModel.cluster)
     return { ok: true, hosts: buildInventory(models, this.#deps.mapDependencies(models)) }
   }
 
@@ -117,7 +118,7 @@ export class PatchingService implements Patching {
       if (cluster !== undefined && watch.cluster !== cluster) continue
       await watch.refresh(['resources'])
       const model = this.#buildModel(watch)
-      if (!model.trusted) return noClusterDataFailure(watch.cluster)
+      if (!model.trusted) return noClusterDataFailure(this.#deps.state(), watch.cluster)
       const guest = model.guests.find((candidate) => candidate.vmid === vmid)
       const points = guest && watch.getRestorePoints?.(guest, this.#closed.signal)
       if (guest === undefined || points === undefined) continue
@@ -219,8 +220,9 @@ export class PatchingService implements Patching {
   }
 }
 
-function noClusterDataFailure(cluster: string): Failure {
-  return refuse(
-    `Cannot list the guests in cluster ${cluster} because no node with quorum is responding. See \`proxmox-watchdog cluster\`.`,
-  )
+function noClusterDataFailure(state: State, cluster: string): Failure {
+  const onlyNode = findOnlyNode(state)
+  const reason =
+    onlyNode === undefined ? `in cluster ${cluster} because no node with quorum is` : `because ${onlyNode} is not`
+  return refuse(`Cannot list the guests ${reason} responding. See \`proxmox-watchdog cluster\`.`)
 }

@@ -2,6 +2,7 @@ import type { Context, Hono } from 'hono'
 import { historyQuery } from '../../api/cluster.ts'
 import { rebootsQuery } from '../../api/reboots.ts'
 import { ROUTES } from '../../api/routes.ts'
+import { findOnlyNode } from '../../core/state/single-node.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { renderPve } from '../pve/render.ts'
 import { resolveScrapeTarget } from '../pve/target.ts'
@@ -16,9 +17,12 @@ import { toRebootsView } from '../views/reboots.ts'
 /** Adds the read-only routes for Proxmox clusters. */
 export function addClusterRoutes(app: Hono, daemon: Daemon): void {
   const queue = new HistoryQueryCache()
-  app.get(ROUTES.clusters.path, (context) =>
-    context.json({ clusters: currentClusters(daemon).map(({ model }) => toClusterView(model)) }),
-  )
+  app.get(ROUTES.clusters.path, (context) => {
+    const onlyNode = findOnlyNode(daemon.state())
+    return context.json({
+      clusters: currentClusters(daemon).map(({ model }) => ({ ...toClusterView(model), onlyNode })),
+    })
+  })
   app.get(ROUTES.backups.path, (context) => context.json(buildBackupsView(daemon)))
   app.get(ROUTES.checks.path, (context) => context.json({ checks: listCheckResults(daemon) }))
   app.get(ROUTES.guests.path, (context) => {
@@ -32,7 +36,7 @@ export function addClusterRoutes(app: Hono, daemon: Daemon): void {
     if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
     const watchedCluster = selectCluster(daemon, query.value.cluster)
     if (watchedCluster === undefined) return clusterNotFoundResponse(context, daemon, query.value.cluster)
-    const result = await fetchHistory(watchedCluster, query.value, queue, daemon.now())
+    const result = await fetchHistory(watchedCluster, query.value, queue, daemon.now(), findOnlyNode(daemon.state()))
     return result.ok ? context.json(result.history) : errorResponse(context, result.code, result.sentence)
   })
 }
@@ -65,7 +69,7 @@ export function addRebootRoutes(app: Hono, daemon: Daemon): void {
     }
     const result = await daemon.reboots(context.req.param('node') ?? '', query.value.boot)
     return result.ok
-      ? context.json(toRebootsView(result, daemon.now()))
+      ? context.json({ ...toRebootsView(result, daemon.now()), onlyNode: findOnlyNode(daemon.state()) })
       : errorResponse(context, result.code, result.sentence)
   })
 }

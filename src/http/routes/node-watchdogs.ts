@@ -10,6 +10,7 @@ import { ROUTES } from '../../api/routes.ts'
 import { formatCount } from '../../core/format.ts'
 import { toAuditJson } from '../../core/risk-catalog/outputs.ts'
 import { groupRisks } from '../../core/risk-catalog/risk.ts'
+import { findOnlyNode } from '../../core/state/single-node.ts'
 import type { Instant } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type {
@@ -38,7 +39,7 @@ export function addNodeWatchdogRoutes(app: Hono, daemon: Daemon): void {
       const status = await watchdogs.status(name)
       return status === undefined
         ? nodeNotFoundResponse(context, name)
-        : context.json(toStatusResponse(status, daemon.now()))
+        : context.json({ ...toStatusResponse(status, daemon.now()), onlyNode: findOnlyNode(daemon.state()) })
     }),
   )
   app.get(ROUTES.nodeWatchdogWork.path, (context) =>

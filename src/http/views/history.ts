@@ -29,8 +29,9 @@ export async function fetchHistory(
   query: HistoryQuery,
   queue: HistoryQueryCache,
   now: Instant,
+  onlyNode?: string,
 ): Promise<HistoryResult> {
-  const found = findTarget(model, query.target)
+  const found = findTarget(model, query.target, onlyNode)
   if (!found.ok) return found
   const { target } = found
   if (getSeriesDefinitions(target.subject, query.metric) === undefined) return unsupportedMetricError(target, query)
@@ -148,8 +149,8 @@ export type TargetLookupResult = Result<{ target: HistoryTarget }, CodedFailure<
  * Finds the node, guest or storage to query. `requestedName` can be a node name, a guest's VMID, ID (`qemu/100`) or
  * name, or `storage/NODE/NAME`. If it is undefined, the target is the whole cluster.
  */
-function findTarget(model: ClusterModel, requestedName: string | undefined): TargetLookupResult {
-  if (requestedName === undefined) return clusterTargetResult(model)
+function findTarget(model: ClusterModel, requestedName: string | undefined, onlyNode?: string): TargetLookupResult {
+  if (requestedName === undefined) return clusterTargetResult(model, onlyNode)
   const name = findName(listTargetNames(model), requestedName) ?? requestedName
   const node = model.nodes.find((candidate) => candidate.name === name || `node/${candidate.name}` === name)
   if (node !== undefined) return singleTargetResult(`node/${node.name}`, node.name, 'node')
@@ -159,7 +160,7 @@ function findTarget(model: ClusterModel, requestedName: string | undefined): Tar
   const guests = byNumber === undefined ? model.guests.filter((guest) => guest.name === name) : [byNumber]
   const [guest, secondMatch] = guests
   if (guest === undefined) {
-    const sentence = `Cluster ${model.cluster} has no node, guest or storage called ${name}.`
+    const sentence = `${onlyNode ?? `Cluster ${model.cluster}`} has no node, guest or storage called ${name}.`
     return { ok: false, code: 'no-such-target', sentence }
   }
   if (secondMatch !== undefined) {
@@ -179,8 +180,8 @@ function singleTargetResult(id: string, title: string, subject: HistorySubjectKi
   return { ok: true, target: { id, title, subject, members: [{ name: title, id }] } }
 }
 
-function clusterTargetResult({ cluster: name, nodes }: ClusterModel): TargetLookupResult {
-  const title = `cluster ${name} (${nodes.length} ${nodes.length === 1 ? 'node' : 'nodes'})`
+function clusterTargetResult({ cluster: name, nodes }: ClusterModel, onlyNode?: string): TargetLookupResult {
+  const title = onlyNode ?? `cluster ${name} (${nodes.length} ${nodes.length === 1 ? 'node' : 'nodes'})`
   const members = nodes.map((node) => ({ name: node.name, id: `node/${node.name}` }))
   return { ok: true, target: { id: 'cluster', title, subject: 'node', members } }
 }

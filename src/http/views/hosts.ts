@@ -8,6 +8,7 @@ import { getVerdictStart } from '../../core/recovery/explain.ts'
 import { outletKey } from '../../core/state/features/power.ts'
 import { memoizeByCollection } from '../../core/state/memoize.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
+import { findOnlyNode } from '../../core/state/single-node.ts'
 import type { State } from '../../core/state/types.ts'
 import { DAY_MS, elapsedMs, type Instant, isReached } from '../../core/time.ts'
 import type { Daemon, HostExplanation, ProbeStats } from '../../ports/daemon.ts'
@@ -159,6 +160,7 @@ export function buildHostReport(daemon: Daemon, name: string): HostReport | unde
   const targets = new Set([name, ...host.outlets.map((outlet) => `outlet:${outlet.device}/${outlet.outlet}`)])
   return {
     host,
+    onlyNode: findOnlyNode(context.state),
     sentence: explanation?.sentence,
     guards: (explanation?.guards ?? []).map(({ code, holds, sentence }) => ({ code, holds, sentence })),
     operations: listOperationViews(context.state, context.now).filter((operation) => targets.has(operation.target)),

@@ -100,7 +100,7 @@ for (const [name, alert] of DECLARATIONS) {
 for (const [name, alert] of CHECK_ALERTS) {
   register(name, {
     ...createExplicitCondition(
-      (subject, naming) => checkAlertSummary(name, subject, naming),
+      (subject, naming, _labels, onlyNode) => checkAlertSummary(name, subject, naming, onlyNode),
       'The problem is resolved.',
     ),
     describe: (_context, _subject, record) => describeCheckAlert(alert, record),

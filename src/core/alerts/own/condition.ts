@@ -13,6 +13,7 @@ import { memoizeByIdentity } from '../../state/memoize.ts'
 import type { DevicePolicy, HostPolicy } from '../../state/policy.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
 import { listOperations } from '../../state/rows.ts'
+import { findOnlyNode } from '../../state/single-node.ts'
 import type { State } from '../../state/types.ts'
 import type { Instant } from '../../time.ts'
 import { formatWords, type Words } from '../../words.ts'
@@ -68,7 +69,8 @@ export function createExplicitCondition(summary: ObservedAlert['summary'], resol
   return {
     hasInputChanged: () => false,
     evaluate: (_context, _subject, record) => (isRaised(record) ? 'holds' : 'over'),
-    summary: (_context, subject, { raised }) => summary(subject, raised?.facts ?? {}, raised?.labels ?? {}),
+    summary: ({ state }, subject, { raised }) =>
+      summary(subject, raised?.facts ?? {}, raised?.labels ?? {}, findOnlyNode(state)),
     describe: (_context, _subject, { raised }) => toFindingText(raised ?? { sentence: '' }),
     describeResolution: (_context, _subject, record) => (!isRaised(record) && record.raised?.sentence) || resolution,
   }

@@ -8,6 +8,7 @@ import { findGuestByVmid, indexGuestsById } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { formatGuestName } from '../../format.ts'
 import { Draft } from '../../state/draft.ts'
+import { findOnlyNode } from '../../state/single-node.ts'
 import type { State } from '../../state/types.ts'
 import type { Instant } from '../../time.ts'
 import { renameGuest } from '../../words.ts'
@@ -49,7 +50,9 @@ export function summarizeNow(moment: Moment, record: AlertRecord, labels: Labels
   const named = { ...raised.facts, ...getFiredNaming(record) }
   const guestTitle = named.guestTitle && nameGuestNow(moment, labels, record)
   const isFull = isRootDiskFull(state, labels)
-  if (record.state === 'firing' && fired !== undefined && guestTitle === named.guestTitle && !isFull)
+  // A check's alert can last for months, and may have fired before the site was known to have only one node.
+  const mayNameCluster = isCheckAlert(record.name) && record.raised?.holds && findOnlyNode(state) !== undefined
+  if (record.state === 'firing' && fired !== undefined && guestTitle === named.guestTitle && !isFull && !mayNameCluster)
     return fired.summary
   const context = new AlertContext(new Draft(state, now), state, false)
   const present = { ...record, raised: { ...raised, facts: { ...named, guestTitle, isFull } } }

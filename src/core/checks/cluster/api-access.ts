@@ -3,7 +3,7 @@ import type { ClusterModel } from '../../cluster/model-types.ts'
 import { formatList } from '../../format.ts'
 import { PERSISTENT_FAILURES } from '../frame/blind-spots.ts'
 import { type Check, type CheckAlert, type ClusterContext, MINUTE } from '../frame/check.ts'
-import { findNodeByName } from '../frame/subjects.ts'
+import { findNodeByName, nameCluster } from '../frame/subjects.ts'
 
 /** Returns the endpoints whose status request was refused because Proxmox does not accept the credentials. */
 function listRejectingEndpoints({ nodes, unreachableEndpointErrors }: ClusterModel): string[] {
@@ -48,9 +48,10 @@ const apiUnreadableAlert: CheckAlert = {
     node === undefined
       ? `${subjectName} rejects the API token, so it is neither monitored nor recovered`
       : `API requests to ${subjectName} are failing`,
-  findProblems({ model, source }) {
+  findProblems(context) {
+    const { model } = context
     if (isRejectedEverywhere(model)) {
-      const sentence = `Proxmox rejects the watchdog’s credentials for cluster ${source}: the API token or its user was deleted, is disabled or has expired. ${BLOCKED} until you run \`proxmox-watchdog setup proxmox --replace-token\`.`
+      const sentence = `Proxmox rejects the watchdog’s credentials for ${nameCluster(context)}: the API token or its user was deleted, is disabled or has expired. ${BLOCKED} until you run \`proxmox-watchdog setup proxmox --replace-token\`.`
       const series = listRejectingEndpoints(model).map((endpoint) => ({ endpoint, code: 'unauthorized' }))
       return [{ subject: '', sentence, series }]
     }
@@ -81,7 +82,7 @@ const apiUnreadableAlert: CheckAlert = {
     // Resolve the alert only if the node is responding, because an unreachable node might still deny access.
     return hasCurrentView(node)
   },
-  describeResolution: (subject, { source }) => `API access to ${subject || `cluster ${source}`} is working again.`,
+  describeResolution: (subject, context) => `API access to ${subject || nameCluster(context)} is working again.`,
 }
 
 export const apiAccess: Check = {

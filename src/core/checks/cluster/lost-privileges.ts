@@ -5,6 +5,7 @@ import { formatList } from '../../format.ts'
 import { asRow, asText } from '../../lenient-parse.ts'
 import { type Check, type CheckAlert, type ClusterContext, DAY, MINUTE } from '../frame/check.ts'
 import { get, type Reading } from '../frame/reading.ts'
+import { nameCluster } from '../frame/subjects.ts'
 
 // A feature whose privilege is optional stays quiet without it, because the owner may never have wanted it. A privilege
 // that the token used to have is different: the owner relies on the feature, and an upgrade of Proxmox can take it away.
@@ -145,14 +146,14 @@ const privilegeLost: CheckAlert = {
     const loss = findLoss(context)
     if (loss === undefined || loss.isGivenUp) return []
     const command = context.grantCommand?.(loss.grants) ?? ''
-    const sentence = `The API token for cluster ${context.source} has lost access that it used to have, and now needs ${loss.privileges}. This affects: ${loss.purposes}. ${command}`
+    const sentence = `The API token for ${nameCluster(context)} has lost access that it used to have, and now needs ${loss.privileges}. This affects: ${loss.purposes}. ${command}`
     return [{ subject: '', sentence: sentence.trim(), occurrenceId: loss.privileges }]
   },
   describeResolution(_subject, context) {
     const loss = findLoss(context)
     return loss === undefined
-      ? `No enabled feature lacks a privilege that the API token for cluster ${context.source} used to have.`
-      : `The API token for cluster ${context.source} has lacked ${loss.privileges} for 30 days, so this is taken as intended. It still affects: ${loss.purposes}.`
+      ? `No enabled feature lacks a privilege that the API token for ${nameCluster(context)} used to have.`
+      : `The API token for ${nameCluster(context)} has lacked ${loss.privileges} for 30 days, so this is taken as intended. It still affects: ${loss.purposes}.`
   },
 }
 

@@ -2,6 +2,7 @@ import { asRows, maybeNonNegative } from '../../lenient-parse.ts'
 import { formatTimestamp } from '../backups/calendar.ts'
 import { type Check, type CheckAlert, type ClusterContext, DAY, HOUR, SECOND } from '../frame/check.ts'
 import { fail, NOT_APPLICABLE, type Reading, tryGet } from '../frame/reading.ts'
+import { nameCluster } from '../frame/subjects.ts'
 
 const FIRST_WARNING_MS = 14 * DAY
 const LAST_WARNING_MS = 2 * DAY
@@ -72,7 +73,7 @@ const tokenExpiring: CheckAlert = {
     const expireMs = token.expireS * SECOND
     const leftMs = expireMs - context.now.wallMs
     if (leftMs > Math.min(FIRST_WARNING_MS, (expireMs - token.sinceMs) / 4)) return []
-    const [subject, date] = [`The API token ${token.id} for cluster ${context.source}`, formatTimestamp(token.expireS)]
+    const [subject, date] = [`The API token ${token.id} for ${nameCluster(context)}`, formatTimestamp(token.expireS)]
     const isLast = leftMs <= LAST_WARNING_MS
     const situation =
       leftMs < 0
@@ -84,9 +85,9 @@ const tokenExpiring: CheckAlert = {
   isKnown: ({ read }) => read(anyTokenReading).state !== 'unknown',
   describeResolution(_subject, context) {
     const token = findToken(context)
-    if (token === undefined) return `The expiry of the API token for cluster ${context.source} is no longer checked.`
+    if (token === undefined) return `The expiry of the API token for ${nameCluster(context)} is no longer checked.`
     const state = token.expireS === 0 ? 'does not expire' : `is valid until ${formatTimestamp(token.expireS)}`
-    return `The API token ${token.id} for cluster ${context.source} ${state}.`
+    return `The API token ${token.id} for ${nameCluster(context)} ${state}.`
   },
 }
 

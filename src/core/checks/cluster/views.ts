@@ -1,6 +1,7 @@
 import { viewsAgree } from '../../cluster/agreement.ts'
 import { adviseStart, describeDeadApiService, findStatusError } from '../../cluster/daemons.ts'
 import type { ClusterModel, NodeModel } from '../../cluster/model-types.ts'
+import { formatClusterSuffix } from '../../format.ts'
 import { type Check, type CheckAlert, type Finding, MINUTE, SECOND } from '../frame/check.ts'
 import { buildMetricSamples, nodeResolutionMessage } from '../frame/subjects.ts'
 import { hasJustBooted } from '../nodes/planned-downtime.ts'
@@ -61,6 +62,7 @@ const staleViewAlert: CheckAlert = {
   summary: (subjectName) => `${subjectName} is not reporting its status`,
   findProblems({ model, presence, evidence }) {
     if (!hasBeenPolled(model)) return []
+    const inCluster = formatClusterSuffix(model.cluster, evidence.onlyNode)
     const hasFreshView = Object.values(model.viewComparison.views).some(
       ({ viewQuality }) => viewQuality === 'fresh' || viewQuality === 'no-quorum',
     )
@@ -74,7 +76,7 @@ const staleViewAlert: CheckAlert = {
       return [
         {
           subject: CLUSTER_SUBJECT,
-          sentence: `No node in cluster ${model.cluster} is reporting its status. Power cycles and other actions that depend on that status are blocked.${describeDeadEndpoint(model)}`,
+          sentence: `No node${inCluster} is reporting its status. Power cycles and other actions that depend on that status are blocked.${describeDeadEndpoint(model)}`,
           suppressedBy: areAllAway ? 'All of its nodes are expected to be away.' : tokenNote,
         },
       ]
@@ -84,7 +86,7 @@ const staleViewAlert: CheckAlert = {
       .map(
         (node): Finding => ({
           subject: node.name,
-          sentence: `${node.name} is online in cluster ${model.cluster}, but is not reporting its status through the API${formatErrorSuffix(node, model)}`,
+          sentence: `${node.name} is online${inCluster}, but is not reporting its status through the API${formatErrorSuffix(node, model)}`,
           suppressedBy: presence(node.name).reason,
         }),
       )
@@ -94,7 +96,8 @@ const staleViewAlert: CheckAlert = {
     return context.model.trusted || isExplainedByToken(context, 'PveViewStale', subject)
   },
   describeResolution(subject, context) {
-    if (subject === CLUSTER_SUBJECT) return `Cluster ${context.source} is reporting its status again.`
+    if (subject === CLUSTER_SUBJECT)
+      return `${context.evidence.onlyNode ?? `Cluster ${context.source}`} is reporting its status again.`
     return nodeResolutionMessage(({ name, online, viewQuality }) => {
       if (viewQuality === 'fresh' || viewQuality === 'no-quorum') return `${name} is reporting its status again.`
       return online === true ? `${name} is no longer polled.` : `${name} is now offline.`

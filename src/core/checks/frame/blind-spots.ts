@@ -191,6 +191,8 @@ const ALERT_TEXT_BY_SOURCE = {
  */
 export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck[]): AnyCheck {
   const { prefix, noun, summary, firstStep } = ALERT_TEXT_BY_SOURCE[kind]
+  const nameSource = (context: CheckContext) =>
+    asClusterContext(context)?.evidence.onlyNode ?? `${noun} ${context.source}`
   const getBlindSpots = memoizeByIdentity((context: CheckContext) =>
     checks.flatMap((check) => findBlindSpots(check, context)),
   )
@@ -224,7 +226,7 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
         return [...Map.groupBy(spots, ({ node = '' }) => node)].map(
           ([node, nodeSpots]): Finding => ({
             subject: node,
-            sentence: describeBlindSpots(node || `${noun} ${context.source}`, nodeSpots),
+            sentence: describeBlindSpots(node || nameSource(context), nodeSpots),
             suppressedBy: asClusterContext(context)?.presence(node).reason,
           }),
         )
@@ -243,7 +245,7 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
           rest.length === 0
             ? `available${isNeverRead ? ' now' : ' again'}`
             : `available, except for ${formatList([...new Set(rest)])}`
-        return `Monitoring data for ${subject || `${noun} ${context.source}`} is ${state}.`
+        return `Monitoring data for ${subject || nameSource(context)} is ${state}.`
       },
     }
   }
@@ -282,7 +284,7 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
       const needs = readings.flatMap((reading) => reading.requiredPrivileges)
       const privileges = [...new Set(needs.map(({ anyOf, path }) => `${anyOf[0]} on ${path}`))]
       const command = context.grantCommand?.(needs)
-      const sentence = `The watchdog does not have permission to read ${formatList(readings.map(({ description }) => description))} on ${noun} ${context.source}. Its token needs ${formatList(privileges)}.`
+      const sentence = `The watchdog does not have permission to read ${formatList(readings.map(({ description }) => description))} on ${nameSource(context)}. Its token needs ${formatList(privileges)}.`
       return [{ subject: '', sentence: command === undefined ? sentence : `${sentence} ${command}` }]
     },
     isKnown: (context) => areReadingsSettled(allReadings, context, '', ({ isNeverRead }) => isNeverRead === true),

@@ -168,9 +168,10 @@ export function listActiveFindings(
 ): Finding[] {
   const firing = new Set(context.open(name).flatMap((openAlert) => (openAlert.firing ? [openAlert.subject] : [])))
   const summarize = (subject: string) => {
-    const guest = indexGuestsById(asClusterContext(context)?.model.guests ?? []).get(subject)
+    const { model, evidence } = asClusterContext(context) ?? {}
+    const guest = indexGuestsById(model?.guests ?? []).get(subject)
     const naming = { guestTitle: guest && formatGuestName(guest) }
-    return `${formatCheckAlertSummary(alert, check.source ?? 'cluster', qualifySubject(context.source, subject), naming)}.`
+    return `${formatCheckAlertSummary(alert, check.source ?? 'cluster', qualifySubject(context.source, subject), naming, evidence?.onlyNode)}.`
   }
   return [
     ...findings.filter(({ subject, suppressedBy }) => suppressedBy === undefined || firing.has(subject)),

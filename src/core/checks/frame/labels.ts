@@ -35,14 +35,14 @@ export function formatCheckAlertSummary(
   kind: SourceKind,
   subject: string,
   naming: Naming,
+  onlyNode: string | undefined,
 ): string {
   const [source = '', ...rest] = subject.split('/')
   const name = [naming.partTitle, naming.guestTitle].filter(Boolean).join(' in ') || rest.join('/')
+  const summarize = (subjectName: string) =>
+    alert.summary(subjectName, subjectLabels(alert.subjectKind, subject, kind), naming)
+  if (kind === 'cluster' && onlyNode !== undefined) return summarize(name || onlyNode)
   const [sourceName, preposition] = kind === 'cluster' ? [`cluster ${source}`, 'in'] : [`Backup Server ${source}`, 'on']
-  const summary = alert.summary(
-    name === '' ? sourceName : `${name} ${preposition} ${sourceName}`,
-    subjectLabels(alert.subjectKind, subject, kind),
-    naming,
-  )
+  const summary = summarize(name === '' ? sourceName : `${name} ${preposition} ${sourceName}`)
   return name === '' ? capitalize(summary) : summary
 }

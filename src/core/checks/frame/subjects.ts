@@ -102,3 +102,8 @@ export function buildMetricSamples<T>(
   }
   return samples
 }
+
+/** Returns `cluster NAME`, or the name of the site's only node. */
+export function nameCluster({ source, evidence }: ClusterContext): string {
+  return evidence.onlyNode ?? `cluster ${source}`
+}

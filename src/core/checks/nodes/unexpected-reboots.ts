@@ -46,12 +46,15 @@ const nodeRebooted: CheckAlert = {
     ].join(' '),
 }
 
-/** Describes an unexpected reboot. The node name is removed from the start of the explanation to avoid repeating it. */
+/**
+ * Describes an unexpected reboot. The first sentence is the alert's title, which a face that shows both leaves out. The
+ * node name is removed from the start of the explanation to avoid repeating it.
+ */
 function describeUnexpectedReboot(node: string, { sentence }: RebootVerdict, lostGuests: string, awayMs = 0): string {
   const cause = sentence.replace(`${node}: `, '')
   // The node may have run for a while after its last sign of life, above all if the watchdog went down with it.
-  const away = awayMs < 1_000 ? '' : `, and was away for up to ${formatDurationText(awayMs)}`
-  return `${node} rebooted unexpectedly${away}. ${cause}${lostGuests} For details, run \`proxmox-watchdog why ${node}\`.`
+  const away = awayMs < 1_000 ? '' : ` It was away for up to ${formatDurationText(awayMs)}.`
+  return `${node} has rebooted unexpectedly.${away} ${cause}${lostGuests} For details, run \`proxmox-watchdog why ${node}\`.`
 }
 
 function isAwaitingGuestList(node: string, { model, evidence: { watchedSince } }: ClusterContext): boolean {

@@ -1,7 +1,7 @@
 import { parseCephStatus } from '../../cluster/ceph-status.ts'
 import type { ClusterModel } from '../../cluster/model-types.ts'
 import type { CephStatus } from '../../cluster/types.ts'
-import { limitLines } from '../../format.ts'
+import { formatClusterSuffix, limitLines } from '../../format.ts'
 import { hasOwnCeph } from '../../placement/ceph.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
 import { clusterSettingsReading } from '../cluster/failover-readings.ts'
@@ -79,9 +79,9 @@ function getEffectiveHealth(context: ClusterContext): CephHealth | undefined {
   return { status: areAllChecksIgnored ? 'HEALTH_OK' : health, reasons }
 }
 
-function describeHealth({ status, reasons }: CephHealth, cluster: string): string {
+function describeHealth({ status, reasons }: CephHealth, { source, evidence }: ClusterContext): string {
   const reasonsText = reasons.length === 0 ? '' : `: ${limitLines(reasons, MAX_LISTED_REASONS).join('; ')}`
-  return `Ceph reports ${status === 'unknown' ? 'an unknown health status' : status} in cluster ${cluster}${reasonsText}.`
+  return `Ceph reports ${status === 'unknown' ? 'an unknown health status' : status}${formatClusterSuffix(source, evidence.onlyNode)}${reasonsText}.`
 }
 
 /** Lists the codes of the checks that fail, except for those that planned work explains. */
@@ -151,7 +151,7 @@ const cephWarning: CheckAlert = {
     return [
       {
         subject: '',
-        sentence: describeHealth(health, context.source),
+        sentence: describeHealth(health, context),
         facts: { extent: listUnexplainedChecks(health, context) },
         suppressedBy: suppressionReason(health.reasons, context),
       },
@@ -176,7 +176,7 @@ const cephError: CheckAlert = {
     const health = getEffectiveHealth(context)
     if (health?.status !== 'HEALTH_ERR') return []
     const facts = { extent: listUnexplainedChecks(health, context) }
-    return [{ subject: '', sentence: describeHealth(health, context.source), facts }]
+    return [{ subject: '', sentence: describeHealth(health, context), facts }]
   },
   isKnown: (context) => (getEffectiveHealth(context)?.status ?? 'unknown') !== 'unknown' || isCephRemoved(context),
   describeResolution,
