@@ -14,7 +14,7 @@ test.for([
     const site = await SetupSite.open()
     const options = { ...site.asRoot(), ...ONLY_PROXMOX, yes: undefined, restartGuests: false }
     const { output } = await site.setup(undefined, options, [['What should the watchdog do', answer], WRITE])
-    expect(output).toMatch(/GET request.*port scan.*\? What should the watchdog do/s)
+    expect(output).toMatch(/GET request.*DNS query.*port scan.*\? What should the watchdog do/s)
     expect(output).not.toContain('VM.PowerMgmt')
     expect(site.written().applications).toEqual({ discover })
   },

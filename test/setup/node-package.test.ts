@@ -2,7 +2,8 @@ import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, test, vi } from 'vitest'
 import { type GuestSpec, homeLab } from '../../src/lab/world/index.ts'
-import { ENTER, SetupSite } from './site.ts'
+import { openLoneNode } from './lone-node.ts'
+import { CANCEL, ENTER, SetupSite } from './site.ts'
 
 const NAS_ADDRESS = '198.51.100.14'
 const ON_NAS = { storage: 'nas', onboot: true }
@@ -107,6 +108,16 @@ test('the repairs that install.sh has turned on are recorded for its node only, 
   const { output } = await site.setup('ssh', { ...UNATTENDED, sshFor: 'node-package' })
   expect(output).toContain('The other nodes will get the same repairs as pve1')
   expect(site.written().nodes).toEqual(INSTALLED_REPAIRS)
+})
+
+test.each([
+  ['pve1', false],
+  [undefined, true],
+])('with the package installed on %s, SSH is offered for it on a single node: %s', async (repairsOn, isOffered) => {
+  const { site, options } = await openLoneNode()
+  const { output } = await site.setup(undefined, { ...options, repairsOn }, [['What should the watchdog do', CANCEL]])
+  expect(/^Use SSH \(.*$/m.exec(output)[0].includes('node package')).toBe(isOffered)
+  expect(output).not.toMatch(/cluster/i)
 })
 
 test('repairs on a node that is not a host are not recorded', async () => {

@@ -5,7 +5,7 @@ import type { SetupSession } from './session.ts'
 const DISCOVER_PATH = ['applications', 'discover']
 const LABEL = 'Find and watch the applications in your guests'
 const EXPLANATION =
-  'The watchdog can tell you when a web application dies in a running guest. To find them, it sends a GET request to about forty common web ports of each guest every hour, which an intrusion detection system may report as a port scan. This needs no further privilege, and restarts nothing.'
+  'The watchdog can tell you when a web application or a name server dies in a running guest. To find them, it sends a GET request to about forty common web ports of each guest every hour, and a DNS query to port 53, which an intrusion detection system may report as a port scan. This needs no further privilege, and restarts nothing.'
 
 export const isDiscoveryOn = ({ draft }: SetupSession) => draft.get(DISCOVER_PATH) === true
 

@@ -37,6 +37,11 @@ export function recordInstalledRepairs(session: SetupSession, node: string): voi
   )
 }
 
+/** Reports whether install.sh has put the package on the site's only node, for which no SSH was needed. */
+export function hasInstalledRepairs(session: SetupSession, loneNode: string | undefined): boolean {
+  return loneNode !== undefined && session.configuration().nodes?.actInDryRun?.includes(loneNode) === true
+}
+
 /** With SSH, the package is no longer limited to the node on which install.sh has put it. */
 function extendToAllNodes(session: SetupSession): void {
   const { dialogue, draft } = session

@@ -1,5 +1,6 @@
 import { listUnwatchedStorages } from './backup-server.ts'
 import type { Choice } from './dialogue.ts'
+import { hasInstalledRepairs } from './node-package.ts'
 import { OPTIONS_BY_OPTIONAL_STEP, type SetupStep } from './options.ts'
 import type { SetupSession } from './session.ts'
 import { findLoneNode } from './ssh.ts'
@@ -34,10 +35,11 @@ export async function offerOptionalSteps(session: SetupSession, steps: Set<Setup
   const { dialogue } = session
   const loneNode = findLoneNode(session)
   const timerHint = loneNode === undefined ? '' : `so that ${loneNode} can reset itself after a hang, and `
+  const packageHint = hasInstalledRepairs(session, loneNode) ? '' : ' and the node package'
   const choices = [
     { value: 'power', label: 'Use a smart strip, plug, PDU or BMC', hint: 'to power-cycle a dead host' },
     { value: 'ups', label: 'Use a UPS', hint: 'to shut down hosts during a power failure' },
-    { value: 'ssh', label: 'Use SSH', hint: `${timerHint}for rolling updates and the node package` },
+    { value: 'ssh', label: 'Use SSH', hint: `${timerHint}for rolling updates${packageHint}` },
     {
       value: 'pbs',
       label: `Watch ${loneNode === undefined ? 'the cluster’s' : 'your'} Backup Server`,

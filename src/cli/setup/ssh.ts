@@ -5,7 +5,7 @@ import { formatList } from '../../core/format.ts'
 import { findOnlyNodeHost } from '../../core/state/single-node.ts'
 import { TIMER_RISK } from '../../core/updates/proof/timer.ts'
 import { SetupAbortedError, StepSkippedError } from './dialogue.ts'
-import { addNodePackage } from './node-package.ts'
+import { addNodePackage, hasInstalledRepairs } from './node-package.ts'
 import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
 /** The file that holds root's authorized SSH keys. It is shared by all nodes of a cluster. */
@@ -61,12 +61,16 @@ export async function setUpSsh(session: SetupSession): Promise<void> {
 
 function chooseFeatures(session: SetupSession): Promise<readonly string[]> {
   const timer = { value: 'timer', label: 'A reset after a hang', hint: 'by the board’s own timer; nothing changes yet' }
+  const loneNode = findLoneNode(session)
+  const packageHint = hasInstalledRepairs(session, loneNode)
+    ? 'already installed; SSH only sends it new settings'
+    : 'lets nodes repair their network'
   return session.dialogue.multiselect(
     'These features require root access to the nodes over SSH. Which do you want to enable? (Space to select)',
     [
-      ...(findLoneNode(session) === undefined ? [] : [timer]),
+      ...(loneNode === undefined ? [] : [timer]),
       { value: 'updates', label: 'Rolling updates', hint: 'one node at a time, on demand' },
-      { value: 'node-package', label: 'The node package', hint: 'lets nodes repair their network' },
+      { value: 'node-package', label: 'The node package', hint: packageHint },
       { value: 'storage-wait', label: 'Waiting for a NAS at boot', hint: 'includes the node package' },
     ],
     { option: 'sshFor', initialValue: [], unattendedDefault: [] },
