@@ -137,7 +137,29 @@ test('an owner who replaces a channel with buttons is asked about buttons, or to
     ['Which buttons', 'none'],
     SAVE,
   ]
-  expect((await change('Where alerts go', ...script)).output).toContain('ntfy had buttons, and ntfy-2 has none.')
+  expect((await change('Where alerts go', ...script)).output).toContain(
+    'The old channel had buttons, and ntfy has none.',
+  )
+})
+
+test('a channel of the same service keeps the name and is proposed the buttons, and the old secrets are named', async () => {
+  const { site, ntfyUrl, press, change } = await openAfterFirstEvening()
+  await change('Buttons on the phone', ['Which buttons', 'acknowledge'], press, SAVE)
+  const [old] = site.written().channels
+  const script: Exchange[] = [
+    ['Discord webhook', `${ntfyUrl}/${OTHER_TOPIC}`],
+    SOUNDED,
+    ['Which buttons should ntfy have', ENTER],
+    press,
+    SAVE,
+  ]
+  const { output } = await change('Where alerts go', ...script)
+  const { channels } = site.written()
+  expect(channels).toMatchObject([{ name: 'ntfy', buttons: 'acknowledge' }])
+  expect(readFileSync(channels[0].topic.file, 'utf8')).toBe(`${OTHER_TOPIC}\n`)
+  expect(output).not.toContain('ntfy-2')
+  expect(output).toContain(`no longer uses ${old.answerTopic.file} and ${old.topic.file}.`)
+  expect(readFileSync(old.topic.file, 'utf8')).toBe(`${TOPIC}\n`)
 })
 
 test('with a second channel, the owner chooses which one to replace or remove', async () => {

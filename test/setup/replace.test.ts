@@ -1,5 +1,5 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { ConfigurationDraft } from '../../src/app/setup/draft.ts'
 import type { Path } from '../../src/config/path.ts'
@@ -185,6 +185,28 @@ test('a channel hands its receivers and the report to its replacement, and no re
     report: { channel: 'discord' },
   })
   expect((await site.setup('notifications', { remove: 'discord', yes: true })).output).toContain('the only channel')
+})
+
+test('a channel of the same service takes the old one’s name, and a secret that is still in use is not called unused', async () => {
+  const site = await connected()
+  const addDiscord = async (options) => {
+    const discord = new DiscordEmulator()
+    const server = await ChannelServer.open(discord)
+    onTestFinished(() => server.stop())
+    return site.setup('notifications', { ...options, channelFile: site.secret(server.url + discord.path), yes: true })
+  }
+  await addDiscord({})
+  const [old] = site.written().channels
+  const draft = new ConfigurationDraft(site.text())
+  draft.set(['report', 'channel'], 'discord')
+  const { file } = old.webhook ?? old.url
+  draft.append(['heartbeats'], { name: 'beat', type: 'url', url: { file: relative(dirname(site.file), file) } })
+  writeFileSync(site.file, draft.text())
+
+  expect((await addDiscord({ replace: 'discord' })).output).not.toContain('no longer uses')
+  expect(site.written()).toMatchObject({ channels: [{ name: 'discord' }], report: { channel: 'discord' } })
+  expect(site.written().channels).not.toEqual([old])
+  expect((await site.setup('notifications', { remove: 'beat', yes: true })).output).toContain(`no longer uses ${file}.`)
 })
 
 test('a node is removed with its endpoint, and a new node takes the place of an old one', async () => {

@@ -5,6 +5,7 @@ import {
   chownSync,
   constants,
   existsSync,
+  globSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -182,6 +183,16 @@ export class Installation {
     return this.#selectReferenced(this.#addedFiles, text)
   }
 
+  /** Lists the files in the secrets directory that the original configuration refers to, and `text` does not. */
+  listAbandonedFiles(text: string): readonly string[] {
+    const [before, after] = [this.#serialize(this.original ?? ''), this.#serialize(text)]
+    // Only the names are compared, because the owner may have written a path in another way.
+    return globSync('*', { cwd: this.secretsDirectory })
+      .filter((name) => before.includes(`/${name}"`) && !after.includes(`${name}"`))
+      .sort()
+      .map((name) => join(this.secretsDirectory, name))
+  }
+
   /** Reports whether the configuration file has been modified since it was read. */
   hasChanged(): boolean {
     return !isDeepStrictEqual(existsSync(this.file) ? readFileSync(this.file) : undefined, this.#originalBytes)
@@ -226,8 +237,12 @@ export class Installation {
   }
 
   #selectReferenced(paths: readonly string[], text: string): readonly string[] {
-    const json = JSON.stringify(readDocument(text, this.file).document?.data ?? null)
+    const json = this.#serialize(text)
     return paths.filter((path) => json.includes(JSON.stringify(path)))
+  }
+
+  #serialize(text: string): string {
+    return JSON.stringify(readDocument(text, this.file).document?.data ?? null)
   }
 
   /** Someone else may have saved the configuration meanwhile. If it cannot be read, it may need any of the files. */

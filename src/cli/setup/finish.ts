@@ -113,11 +113,22 @@ export async function saveChanges(session: SetupSession, saveOptions: SaveOption
   for (const revoke of revocations) await revoke()
   const isOldTokenGone = await retireReplacedTokens(session, writeResult.usesOldConfiguration === true)
   await passSettingsToNodes(session, saveOptions.previousConfiguration)
+  if (isChanged) nameAbandonedSecrets(session, text)
 
   if (isChanged && session.configuration().pair !== undefined) {
     dialogue.print('warning', 'Apply the same changes and secrets to the other watchdog instances.')
   }
   return { exit: isOldTokenGone ? 'ok' : 'no', isApplied: true, isRunning: writeResult.isRunning === true }
+}
+
+/** The backup that has just been made refers to these files, so deleting them is left to the owner. */
+function nameAbandonedSecrets({ dialogue, installation }: SetupSession, text: string): void {
+  const files = installation.listAbandonedFiles(text)
+  if (files.length === 0) return
+  dialogue.print(
+    'plain',
+    `The configuration no longer uses ${formatList(files)}. Delete ${files.length === 1 ? 'it' : 'them'} once you will not go back to a previous version.`,
+  )
 }
 
 export function printSuggestedCommands(session: SetupSession): void {

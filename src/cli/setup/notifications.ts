@@ -1,10 +1,12 @@
 import { hostname } from 'node:os'
+import { resolveChannel } from '../../app/alerting/create-channels.ts'
 import { lookUpDriver, REGISTRIES } from '../../app/registry.ts'
+import type { ChannelConfiguration } from '../../config/alerting.ts'
 import { formatList, stripFinalPeriod } from '../../core/format.ts'
 import { addChannel } from './channels/add.ts'
 import { offerButtons } from './channels/buttons.ts'
 import { addEntry } from './channels/entry.ts'
-import { offerTestRing, SEND_TIMEOUT_MS, suggestRingingLater } from './channels/test-messages.ts'
+import { getChannel, offerTestRing, SEND_TIMEOUT_MS, suggestRingingLater } from './channels/test-messages.ts'
 import { SetupAbortedError } from './dialogue.ts'
 import { chooseQuietHours } from './quiet-hours.ts'
 import { removeNamedEntry, replaceInList, requireConfigured } from './removal.ts'
@@ -22,7 +24,7 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
   const channelNames = channels.map(({ name }) => name)
   const names = [...channelNames, ...heartbeats.map(({ name }) => name)]
   if (session.options.replace !== undefined) {
-    await replaceChannel(session, requireConfigured('--replace', session.options.replace, names))
+    await replaceByName(session, requireConfigured('--replace', session.options.replace, names))
     return dialogue.has('quietHours') ? chooseQuietHours(session) : undefined
   }
   const hasSetting = dialogue.has('quietHours') || session.options.ring !== undefined
@@ -102,12 +104,56 @@ export async function askWhenToRing(session: SetupSession): Promise<void> {
 }
 
 /** Adds and tests a channel or heartbeat, and only then removes the one that it replaces. */
-async function replaceChannel(session: SetupSession, name: string): Promise<void> {
-  const isChannel = session.configuration().alerting.channels.some((channel) => channel.name === name)
-  const added = isChannel ? await addChannel(session, false) : await session.attempt(() => addHeartbeat(session))
-  if (added.name === undefined || added.name === name)
-    throw new SetupAbortedError('no', `No new address was entered, so ${name} was not replaced.`)
+async function replaceByName(session: SetupSession, name: string): Promise<void> {
+  const channel = session.configuration().alerting.channels.find((each) => each.name === name)
+  const isReplaced =
+    channel === undefined
+      ? await replaceHeartbeat(session, name)
+      : await replaceChannel(session, channel, { isOptional: false, offersButtons: true })
+  if (!isReplaced) throw new SetupAbortedError('no', `No new address was entered, so ${name} was not replaced.`)
+}
+
+async function replaceHeartbeat(session: SetupSession, name: string): Promise<boolean> {
+  const added = await session.attempt(() => addHeartbeat(session))
+  if (added.name === undefined || added.name === name) return false
   removeChannel(session, name, added.name)
+  return true
+}
+
+type ReplaceOptions = { readonly isOptional: boolean; readonly offersButtons: boolean; readonly ntfyServer?: string }
+
+/** Puts a new channel in the place of `old`, and proposes the same buttons. Returns false if the owner enters none. */
+export async function replaceChannel(
+  session: SetupSession,
+  old: ChannelConfiguration,
+  { isOptional, offersButtons, ntfyServer }: ReplaceOptions,
+): Promise<boolean> {
+  const namesBefore = session.configuration().alerting.channels.map(({ name }) => name)
+  const added = await addChannel(session, isOptional, { offersButtons: false, ntfyServer })
+  if (added.name === undefined || added.name === old.name) return false
+  // The owner may have entered another of their channels, whose name a receiver can refer to.
+  const keepsName = !namesBefore.includes(added.name) && isSameService(old, getChannel(session, added.name))
+  if (keepsName) takeOverName(session, old.name, added.name)
+  else removeChannel(session, old.name, added.name)
+  const name = keepsName ? old.name : added.name
+  if (offersButtons && added.mayHaveButtons) await offerButtons(session, name, old.buttons)
+  if (old.buttons !== undefined && getChannel(session, name).buttons === undefined)
+    session.dialogue.print('warning', `The old channel had buttons, and ${name} has none.`)
+  return true
+}
+
+function isSameService(a: ChannelConfiguration, b: ChannelConfiguration): boolean {
+  const [first, second] = [resolveChannel(a), resolveChannel(b)]
+  return first.ok && second.ok && first.driver === second.driver
+}
+
+/** The successor was tested under a name of its own, because the old channel stays until that test has passed. */
+function takeOverName({ draft, dialogue, rungChannels }: SetupSession, name: string, successor: string): void {
+  removeNamedEntry(draft, ['channels'], name)
+  const index = draft.entries(['channels']).findIndex((entry) => entry.name === successor)
+  draft.set(['channels', index, 'name'], name)
+  if (rungChannels.delete(successor)) rungChannels.add(name)
+  dialogue.print('good', `The new channel replaces ${name}, and keeps its name.`)
 }
 
 /** Removes a channel or heartbeat. A `successor` takes the channel's place in the receivers and for the report. */

@@ -18,12 +18,15 @@ type Attempt = { readonly answer: ChannelAnswer; readonly result: TestResult }
 
 type AddOptions = { readonly offersButtons?: boolean; readonly ntfyServer?: string }
 
-/** Asks for a channel until one passes its test. Returns no name if the owner adds none. */
+/**
+ * Asks for a channel until one passes its test. Returns no name if the owner adds none. `mayHaveButtons` is false if
+ * another program reads the channel's bot.
+ */
 export async function addChannel(
   session: SetupSession,
   isOptional: boolean,
   { offersButtons = true, ntfyServer }: AddOptions = {},
-): Promise<{ readonly name?: string }> {
+): Promise<{ readonly name?: string; readonly mayHaveButtons: boolean }> {
   const form = new ChannelForm(session.dialogue, { ntfyServer, ntfyAddresses: listNtfyAddresses(session) })
   let previous: Attempt | undefined
   if (session.dialogue.isAttended)
@@ -35,8 +38,9 @@ export async function addChannel(
     previous = { answer, result }
     return result
   })
-  if (offersButtons && added.name !== undefined && !form.isBotShared) await offerButtons(session, added.name)
-  return added
+  const mayHaveButtons = !form.isBotShared
+  if (offersButtons && added.name !== undefined && mayHaveButtons) await offerButtons(session, added.name)
+  return { name: added.name, mayHaveButtons }
 }
 
 function listNtfyAddresses(session: SetupSession): NtfyAddress[] {

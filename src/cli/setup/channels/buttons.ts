@@ -38,8 +38,15 @@ export function describeButtons({ buttons }: ChannelConfiguration): string {
   return (MODE_CHOICES.find(({ value }) => value === buttons) ?? MODE_CHOICES[0]).label.toLowerCase()
 }
 
-/** Offers buttons if the channel's service has them. The channel is changed only if a test press arrives. */
-export async function offerButtons(session: SetupSession, name: string): Promise<void> {
+/**
+ * Offers buttons if the channel's service has them, and proposes its present ones unless `proposed` is given. The channel
+ * is changed only if a test press arrives.
+ */
+export async function offerButtons(
+  session: SetupSession,
+  name: string,
+  proposed?: ChannelConfiguration['buttons'],
+): Promise<void> {
   const { dialogue, draft } = session
   const channel = getChannel(session, name)
   const resolved = resolveChannel(channel)
@@ -50,7 +57,7 @@ export async function offerButtons(session: SetupSession, name: string): Promise
     'plain',
     `A ring can have buttons that work away from home, and never switch power. ${WHO_CAN_PRESS[driver.type]}`,
   )
-  const initialValue = channel.buttons ?? 'none'
+  const present = channel.buttons ?? 'none'
   const conflict = describeSharedBot(session, name)
   const before = await checkButtons(session, name)
   if (conflict !== undefined) dialogue.print('warning', `Buttons are on for ${conflict}`)
@@ -58,8 +65,10 @@ export async function offerButtons(session: SetupSession, name: string): Promise
     const verdict = before.isUnknown ? 'may or may not work' : 'would fail'
     dialogue.print('warning', `The buttons of ${name} ${verdict}: ${stripFinalPeriod(before.sentence)}.`)
   }
-  const mode = await dialogue.select(`Which buttons should ${name} have?`, MODE_CHOICES, { initialValue })
-  if (mode === initialValue && (before.ok || before.isUnknown)) return hintAtHomeServer(session, name)
+  const mode = await dialogue.select(`Which buttons should ${name} have?`, MODE_CHOICES, {
+    initialValue: proposed ?? present,
+  })
+  if (mode === present && (before.ok || before.isUnknown)) return hintAtHomeServer(session, name)
   if (mode === 'none') return draft.remove(['channels', index, 'buttons'])
   if (conflict !== undefined)
     return dialogue.print('warning', `${name} was not changed, so buttons are still on for ${conflict}`)
@@ -71,7 +80,7 @@ export async function offerButtons(session: SetupSession, name: string): Promise
   const tested = chosen.ok ? await testButtons(session, name) : chosen
   if (tested.ok) return dialogue.print('good', 'Your press has arrived.')
   undo()
-  const outcome = initialValue === 'none' ? 'set up' : 'changed'
+  const outcome = present === 'none' ? 'set up' : 'changed'
   dialogue.print(
     'warning',
     `The buttons were not ${outcome}: ${stripFinalPeriod(tested.sentence)}. ${name} rings where it did before. To try again, run: ${session.command('setup notifications')}`,

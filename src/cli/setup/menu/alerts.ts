@@ -3,7 +3,7 @@ import type { ChannelConfiguration } from '../../../config/alerting.ts'
 import { type NtfySettings, ntfyDriver } from '../../../drivers/channels/ntfy/driver.ts'
 import { addChannel } from '../channels/add.ts'
 import { canHaveButtons, describeButtons, offerButtons } from '../channels/buttons.ts'
-import { askForHeartbeat, askWhenToRing, removeChannel } from '../notifications.ts'
+import { askForHeartbeat, askWhenToRing, replaceChannel } from '../notifications.ts'
 import { chooseQuietHours, describeQuietHours } from '../quiet-hours.ts'
 import type { SetupSession } from '../session.ts'
 import { askAsStep, chooseAction, describeNames, listReplacements, type MenuEntry } from './entry.ts'
@@ -76,15 +76,11 @@ async function changeChannels(session: SetupSession) {
 async function swapChannel(session: SetupSession, channel: ChannelConfiguration): Promise<undefined> {
   const { dialogue } = session
   dialogue.print('plain', `The channel that you enter replaces ${channel.name}, once its test has arrived.`)
-  const { name } = await addChannel(session, true, {
+  await replaceChannel(session, channel, {
+    isOptional: true,
     offersButtons: channel.buttons !== undefined,
     ntfyServer: findNtfyServer(channel),
   })
-  if (name === undefined || name === channel.name) return
-  removeChannel(session, channel.name, name)
-  const successor = listChannels(session).find((each) => each.name === name)
-  if (channel.buttons !== undefined && successor?.buttons === undefined)
-    dialogue.print('warning', `${channel.name} had buttons, and ${name} has none.`)
 }
 
 function findNtfyServer(channel: ChannelConfiguration): string | undefined {
