@@ -87,7 +87,7 @@ async function printGuests({ terminal }: Cli, clusters: readonly GuestsWithSumma
   const { json, node, tag, down } = options
   const withoutSummaries = clusters.map(({ guestCounts: _, ...cluster }) => cluster)
   if (json === true) {
-    terminal.out(JSON.stringify({ clusters: withoutSummaries }, null, 2))
+    terminal.out(JSON.stringify({ clusters: withoutSummaries.map(({ onlyNode: _, ...cluster }) => cluster) }, null, 2))
     return
   }
   const { renderGuests } = await import('../render/guests.ts')

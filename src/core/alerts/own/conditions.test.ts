@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { ago, MINUTE } from '../../../../test/faces/clock.ts'
+import { healthySiteState } from '../../../../test/faces/situation.ts'
 import { type Example, playExample } from '../../../../test/own-alerts/example.ts'
 import type { Rig } from '../../../../test/own-alerts/rig.ts'
 import { buildClusterViews, NOW } from '../../../../test/support/core/cluster/lab.ts'
@@ -418,7 +419,7 @@ describe('each alert', () => {
 
 test('the summary of a watchdog that is left disarmed names the node and its cluster', () => {
   const { summary } = findAlertCondition('WatchdogNodeLeftDisarmed')?.condition ?? {}
-  expect(summary?.(undefined as never, 'home/pve2', {} as never)).toBe(
+  expect(summary?.({ state: healthySiteState() } as never, 'home/pve2', {} as never)).toBe(
     'The watchdog device on pve2 in cluster home is still disarmed',
   )
 })

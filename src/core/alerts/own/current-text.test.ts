@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { NOON } from '../../../../test/faces/clock.ts'
 import { healthySiteState, hostNow } from '../../../../test/faces/situation.ts'
 import { Draft } from '../../state/draft.ts'
+import { getClusterFeeds, getMeta } from '../../state/initial.ts'
 import { AlertContext } from './condition.ts'
 import { withCurrentText } from './current-text.ts'
 import { raiseAlert } from './lifecycle.ts'
@@ -29,4 +30,15 @@ test('the alert about a hung VM takes over a new reason, but writes nothing for 
   expect(context.state.alerts).toBe(state.alerts)
   raiseAlert(context, 'ProxmoxGuestHung', 'home/qemu/100', { sentence: 'Paused.' })
   expect(read(context.state)).toBe('Paused.')
+})
+
+test('the title of a check’s alert loses its cluster once the site is known to have only one node', () => {
+  const fired = { ...INCIDENT, summary: 'pve1 in cluster home has updates to install' }
+  const state = withAlert('PveUpdatesPending', 'home/pve1', { fired, raised: { holds: true, sentence: 'Three.' } })
+  const readTitle = (size) => {
+    const meta = { meta: { ...getMeta(state), clusterSizes: { home: size } } }
+    const feeds = { feeds: { ...getClusterFeeds(state), peersConfigured: ['home'] } }
+    return withCurrentText(INCIDENT, { state: { ...state, meta, feeds }, now: NOON, clusters: [] }).annotations.summary
+  }
+  expect([readTitle(3), readTitle(1)]).toEqual([fired.summary, 'pve1 has updates to install'])
 })
