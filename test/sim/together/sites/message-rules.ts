@@ -278,12 +278,14 @@ export class MessageRules {
     for (const guest of cluster.guests) {
       if (!listDeadPorts(guest).some((port) => chronicle.choices.isReported(guest, port))) continue
       const subject = `the application of ${guest.name}`
+      // The manual says that the maintenance of a node silences the applications on it.
+      const isExcused = isWaived(chronicle, guest, world.nowMs) || chronicle.isInMaintenance(guest.node)
       faults.push({
         subject,
         state: 'is dead',
         words: word(guest.name),
         alerts: APPLICATION_ALERTS,
-        isVisible: !chronicle.absenceOf(guest) && !isWaived(chronicle, guest, world.nowMs),
+        isVisible: !chronicle.absenceOf(guest) && !isExcused,
         isInGrace: this.#mayRingLater(guest, subject) || this.#mayBeStarting(guest, subject),
       })
     }
