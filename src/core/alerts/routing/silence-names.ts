@@ -24,9 +24,13 @@ export function nameSilence(silence: Target, { firing, clusters }: Surroundings)
   if (alerts.length > 0 && (isIgnoreRule || isCopyOfAlert(matchers, firing))) return quoteAlerts(alerts)
   if (!isIgnoreRule) return `alerts that match ${matchers.join(' and ')}`
   const { alertname, cluster, guest, application, expiry } = getRuleLabels(silence)
-  const name = (application ?? expiry) === undefined ? findGuestName(clusters, cluster, guest) : undefined
-  return name === undefined ? describeIgnoreRule(silence) : `${alertname} for ${name}`
+  const name = expiry === undefined ? findGuestName(clusters, cluster, guest) : undefined
+  if (name === undefined) return describeIgnoreRule(silence)
+  return `${alertname} for ${application === undefined ? '' : `${nameApplication(application)} in `}${name}`
 }
+
+/** The ID of an application begins with its port, unless it has a host of its own. */
+const nameApplication = (id: string) => (/^\d+(?:\/|$)/.test(id) ? `port ${id}` : id)
 
 /** Returns the labels that say which host or guest a silence is about. */
 export function findSilenceLabels(silence: Target, { firing }: Surroundings): Labels {
