@@ -14,7 +14,7 @@ import { checkComeback, checkOutlook, checkSilences } from './failure-rules.ts'
 import { type PressFinding, Verdicts } from './findings.ts'
 import { checkPress, checkUndo, hasUndo } from './press-rules.ts'
 import { type Press, Presser } from './presser.ts'
-import { readApplications, readScreen } from './screens.ts'
+import { readApplications, readScreen, readScreens } from './screens.ts'
 
 /** The watchdog has to find these applications. */
 const PORTS_BY_GUEST: Readonly<Record<string, readonly number[]>> = { minecraft: [8096], postgres: [80, DNS_PORT] }
@@ -193,7 +193,12 @@ class Evening {
     if (press === undefined || !hasUndo(press) || this.#random() >= UNDO_CHANCE) return
     const undo = await this.#presser.undo(press)
     if (undo !== undefined) checkPress(undo, this.#verdicts)
-    checkUndo(press, undo, this.#verdicts)
+    checkUndo(press, undo?.control === 'End maintenance' ? await this.#readAfterRound(undo) : undo, this.#verdicts)
+  }
+
+  async #readAfterRound(press: Press): Promise<Press> {
+    await this.#site.pass(ROUND_MS)
+    return { ...press, after: await readScreens(this.#site) }
   }
 
   async #prepareRestart(ownScreen: string): Promise<void> {

@@ -72,9 +72,10 @@ function namesAlert({ control, target, dialog, reply }: Press, { title }: Marked
   return said.includes(omitCluster(title).replace(/\.$/, '')) || (coversSubject && target.names.some(isAbout))
 }
 
-/** An undecided application only warns already, so "Let it ring" would not take "Only warn" back. */
+/** The row of an undecided application may say already what its owner then chooses. The other answer would not take that back. */
 export function hasUndo({ control, isDone, before, after }: Press): boolean {
-  if (control === 'Only warn' && listOutlookChanges(before, after).length === 0) return false
+  const isAnswer = control === 'Only warn' || control === 'Let it ring'
+  if (isAnswer && listOutlookChanges(before, after).length === 0) return false
   return isDone && CONTROLS[control]?.undo !== undefined
 }
 
