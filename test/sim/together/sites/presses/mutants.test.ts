@@ -52,11 +52,7 @@ test.each([
   },
   {
     fault: 'an order about alerts leaves no event',
-    edits: edit(
-      '../engine/alerting/operator-commands.ts',
-      'tx.afterCommit(() => tx.effects.recordOrder(sentence))',
-      '',
-    ),
+    edits: edit('../engine/alerting/operator-commands.ts', 'if (deed !== undefined) {', 'if (false) {'),
     kind: 'no event',
     first: 11,
   },
