@@ -2,6 +2,7 @@ import type { Guest } from '../../../../../src/lab/world/index.ts'
 import { MINUTE_MS } from '../../site.ts'
 import type { Choice } from '../choices.ts'
 import type { Chronicle } from '../chronicle.ts'
+import type { Screens } from './screens.ts'
 
 /** The owner keeps the duration that a dialog proposes. */
 export const PROPOSED_DURATION_MS = 60 * MINUTE_MS
@@ -23,7 +24,7 @@ export type Control = {
   /** A problem that it is pressed on must then have this mark. */
   readonly mark?: RegExp
   /** Tells the judge what the owner has chosen. */
-  readonly teach?: (chronicle: Chronicle, target: Target, nowMs: number) => void
+  readonly teach?: (chronicle: Chronicle, target: Target, nowMs: number, shown: Screens) => void
 }
 
 const choose =
@@ -32,11 +33,14 @@ const choose =
     for (const guest of guests) if (port !== undefined) choices.choose(guest, port, change)
   }
 
-const letUndecidedRing: Control['teach'] = ({ choices }, { guests }) => {
+/** The button leaves out what is down or is not being probed, as during a maintenance. */
+const letUndecidedRing: Control['teach'] = ({ choices }, { guests }, _nowMs, shown) => {
   for (const guest of guests)
     for (const { port } of guest.applications) {
       const { rings, isWatched } = choices.of(guest, port)
-      if (rings === undefined && isWatched) choices.choose(guest, port, { rings: true })
+      const { state = '' } = shown.applications.get(`port ${port} of ${guest.name}`) ?? {}
+      const isOffered = ['up', 'failing', 'off'].includes(state)
+      if (rings === undefined && isWatched && isOffered) choices.choose(guest, port, { rings: true })
     }
 }
 

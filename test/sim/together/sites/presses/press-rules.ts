@@ -67,9 +67,10 @@ const omitCluster = (text: string) => text.replaceAll(' in cluster main', '')
 /** A mute covers a whole guest, so its name will do. Other presses have to quote the alert, and no night has too many for that. */
 function namesAlert({ control, target, dialog, reply }: Press, { title }: MarkedRow): boolean {
   const said = omitCluster(dialog ?? reply)
-  const coversSubject = /mute/i.test(control)
-  const isAbout = (name: string) => word(name).test(title) && word(name).test(said)
-  return said.includes(omitCluster(title).replace(/\.$/, '')) || (coversSubject && target.names.some(isAbout))
+  // On a problem, "End silence" also ends the mute of its guest.
+  const coversSubject = /mute/i.test(control) || reply.startsWith('Unmuted')
+  const isAbout = ({ name }: { name: string }) => word(name).test(title) && word(name).test(said)
+  return said.includes(omitCluster(title).replace(/\.$/, '')) || (coversSubject && target.guests.some(isAbout))
 }
 
 /** The row of an undecided application may say already what its owner then chooses. The other answer would not take that back. */

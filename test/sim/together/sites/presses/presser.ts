@@ -52,7 +52,7 @@ export class Presser {
     const dialog = tab.dialog?.text
     // The judge has to know of a remedy before its request leaves.
     const isOffered = dialog === undefined || tab.dialog?.find('button', /^Check again$/) === undefined
-    if (isOffered) CONTROLS[control]?.teach?.(this.#chronicle, target, atMs)
+    if (isOffered) CONTROLS[control]?.teach?.(this.#chronicle, target, atMs, before)
     if (isOffered) await confirm(tab)
     const reply = (tab.dialog ?? tab.toast)?.text ?? ''
     const isDone = isOffered && !/Not done|nothing was done/i.test(reply)
