@@ -84,6 +84,11 @@ test('the overview shows what needs a person, what is in progress, the hosts, an
   await site().daemon.order({ order: 'maintenance-end', host: 'nas', by: 'test' })
 })
 
+test.each(['events', 'audit', 'more'])('on a phone, the tab More is marked on the screen %s', async (screen) => {
+  const page = await visit(`#/${screen}`, SCREENS.phone)
+  await shows(page.getByRole('navigation').locator('[aria-current]:visible'), /^More$/)
+})
+
 test('the mode stays visible at the end of a long page', async () => {
   const page = await visit('', SCREENS.narrow)
   // The page is short until the overview has arrived and is painted.

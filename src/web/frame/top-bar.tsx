@@ -45,7 +45,7 @@ export function TopBar({ overview }: { overview?: Overview }) {
           {listScreenLinks(overview).map((link) => (
             <Tab key={link.screen} {...link} />
           ))}
-          <Tab screen="more" icon="more" label="More" />
+          <Tab screen="more" icon="more" label="More" holdsCurrent={isOnSecondaryScreen(overview)} />
         </nav>
       )}
       {mode && (
@@ -59,11 +59,16 @@ export function TopBar({ overview }: { overview?: Overview }) {
   )
 }
 
-function Tab({ screen, icon, label, isSecondary }: ScreenLink) {
+function isOnSecondaryScreen(overview: Overview): boolean {
+  return listScreenLinks(overview).some(({ screen, isSecondary }) => isSecondary && screen === route.value.screen)
+}
+
+function Tab({ screen, icon, label, isSecondary, holdsCurrent }: ScreenLink & { holdsCurrent?: boolean }) {
   const current = PARENT_SCREENS[route.value.screen] ?? route.value.screen
+  const isMarked = holdsCurrent || current === screen
   const visibility = isSecondary ? 'secondary' : screen === 'more' ? 'overflow' : ''
   return (
-    <a class={`tab ${visibility}`} href={linkTo(screen)} aria-current={current === screen ? 'page' : undefined}>
+    <a class={`tab ${visibility}`} href={linkTo(screen)} aria-current={isMarked ? 'page' : undefined}>
       <Icon name={icon} />
       {label}
     </a>
