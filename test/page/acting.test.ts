@@ -64,6 +64,15 @@ test('an action without a login asks for one, and runs only after the right pass
   await shows(topBar(page), 'Act mode')
 })
 
+test('a failed login says so plainly and returns to the password, and the form says how to reset one', async () => {
+  const page = await visit('#/login', SCREENS.phone)
+  await logIn(page, 'a'.repeat(300))
+  await shows(page.getByRole('alert'), /^Incorrect username or password\.$/)
+  await page.getByLabel('Password', { exact: true }).and(page.locator(':focus')).waitFor()
+  await page.getByText('Forgot your password?').tap()
+  await shows(page.getByRole('main'), 'proxmox-watchdog users password NAME')
+})
+
 test('through a proxy nothing is shown before login or after logout, and a viewer is offered no action', async () => {
   await using proxy = await ReverseProxy.before(site().url)
   const page = await visit(`${proxy.url}#/hosts/pve1`)

@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import type { Session } from '../../api/session.ts'
 import { toRelativeUrl } from '../data/api-client.ts'
 import { route } from '../data/route.ts'
@@ -6,6 +6,13 @@ import { logIn, SESSION_PATH } from '../data/session.ts'
 import { TextField } from '../parts/fields.tsx'
 import { InlineText } from '../parts/text.tsx'
 import { Note } from '../parts/tone.tsx'
+
+// The API refuses anything longer in the words of its schema.
+const MAX_NAME_LENGTH = 256
+const MAX_PASSWORD_LENGTH = 1024
+
+const HOW_TO_RESET =
+  'Run `proxmox-watchdog users password NAME` on the watchdog’s machine or in its container. You do not need the old one.'
 
 /** The screen to return to after logging in, such as the alert that a notification links to. */
 let destination = '#/'
@@ -33,6 +40,7 @@ export function LoginScreen({ session }: { session: Session }) {
  * be unavailable during an outage.
  */
 export function LoginForm({ session }: { session: Session }) {
+  const form = useRef<HTMLFormElement>(null)
   const [name, setName] = useState('')
   const [password, setPassword] = useState('')
   const [busy, setBusy] = useState(false)
@@ -45,9 +53,11 @@ export function LoginForm({ session }: { session: Session }) {
     setBusy(false)
     setPassword('')
     setLoginError(reply.ok ? undefined : reply.sentence)
+    // The button has lost the focus while it was disabled.
+    if (!reply.ok) form.current?.querySelector<HTMLElement>('[type=password]')?.focus()
   }
   return (
-    <form class="stack" onSubmit={submit}>
+    <form ref={form} class="stack" onSubmit={submit}>
       {problem && !busy && (
         <div role="alert">
           <Note tone="critical">
@@ -60,13 +70,22 @@ export function LoginForm({ session }: { session: Session }) {
           There is no local account yet. Add one on the watchdog’s machine: <code>proxmox-watchdog users add NAME</code>
         </Note>
       )}
-      <TextField label="Name" name="username" autocomplete="username" required value={name} onChange={setName} />
+      <TextField
+        label="Name"
+        name="username"
+        autocomplete="username"
+        required
+        maxLength={MAX_NAME_LENGTH}
+        value={name}
+        onChange={setName}
+      />
       <TextField
         label="Password"
         name="password"
         autocomplete="current-password"
         isSecret
         required
+        maxLength={MAX_PASSWORD_LENGTH}
         value={password}
         onChange={setPassword}
       />
@@ -77,6 +96,14 @@ export function LoginForm({ session }: { session: Session }) {
         <a class="button" href={toRelativeUrl(`${SESSION_PATH}/openid?to=${encodeURIComponent(destination)}`)}>
           Log in with {session.logins.openId.label}
         </a>
+      )}
+      {session.logins.password && (
+        <details>
+          <summary>Forgot your password?</summary>
+          <p class="dim">
+            <InlineText text={HOW_TO_RESET} />
+          </p>
+        </details>
       )}
     </form>
   )
