@@ -14,7 +14,7 @@ afterEach(() => {
 })
 
 async function openPage() {
-  const watchdog = { version: '1.0.0', mayRead: true, hangs: false, polls: 0 }
+  const watchdog = { version: '1.0.0', mayRead: true, hangs: false, polls: 0, isLoggedIn: true }
   const update = (lagMs = 0) => ({
     version: 'v',
     now: performance.now() - lagMs,
@@ -40,7 +40,8 @@ async function openPage() {
   vi.stubGlobal('fetch', async (path: string, { signal }: { signal: AbortSignal }) => {
     if (watchdog.hangs) await new Promise((_, reject) => signal.addEventListener('abort', reject))
     const { mayRead } = watchdog
-    if (path.endsWith('/session')) return { ok: true, json: async () => ({ mayRead }) }
+    const user = watchdog.isLoggedIn ? { name: 'anna' } : undefined
+    if (path.endsWith('/session')) return { ok: true, json: async () => ({ mayRead, user }) }
     watchdog.polls += 1
     return {
       ok: mayRead,
@@ -65,6 +66,8 @@ test('the page does not poll while its stream is on time, and leaves no timers b
     expect(page.isStale()).toBe(false)
     send()
   }
+  // The last update has begun a check of the login, whose timeout ends with its response.
+  await vi.advanceTimersByTimeAsync(0)
   expect([watchdog.polls, vi.getTimerCount()]).toEqual([1, 1])
 })
 
@@ -116,6 +119,18 @@ test('a page that loses read access discards its data, and reconnects when acces
   watchdog.mayRead = true
   await vi.advanceTimersByTimeAsync(30_000)
   expect(page.liveOverview.value.overview).toBeDefined()
+})
+
+test('a page that may be read without a login notices that its login has ended', async () => {
+  const { watchdog, send } = await openPage()
+  const { session } = await import('./session.ts')
+  expect(session.value?.user).toEqual({ name: 'anna' })
+  watchdog.isLoggedIn = false
+  for (let elapsedMs = 0; elapsedMs < 15_000; elapsedMs += STREAM_HEARTBEAT_MS) {
+    await vi.advanceTimersByTimeAsync(STREAM_HEARTBEAT_MS)
+    send()
+  }
+  expect(session.value).toEqual({ mayRead: true })
 })
 
 test('the page reloads after the watchdog is upgraded', async () => {

@@ -11,7 +11,7 @@ import { appendDeadline, formatDurationText } from '../../api/text/format.ts'
 import { DAY_MS } from '../../core/time.ts'
 import { callApi, toRelativeUrl } from './api-client.ts'
 import { Observable } from './observable.ts'
-import { isDenied, refreshSession, session } from './session.ts'
+import { checkLogin, isDenied, refreshSession, session } from './session.ts'
 
 const POLL_MS = 1_000
 /**
@@ -172,6 +172,7 @@ function receiveUpdate(update: OverviewUpdate): void {
   if (previous !== undefined && previous.watchdog.version !== overview.watchdog.version) return location.reload()
   lastUpdate = { version: update.version, now: update.now, wallMs: Date.now(), monotonicMs: performance.now() }
   liveOverview.set({ overview })
+  checkLogin()
 }
 
 const appendVersionQuery = (path: string) =>

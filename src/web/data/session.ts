@@ -13,7 +13,20 @@ export const session = new Observable<Session | undefined>(undefined)
  */
 let sessionChangeCount = 0
 
+const LOGIN_CHECK_INTERVAL_MS = 10_000
+let refreshedAtMs = 0
+
+/**
+ * Refreshes the session of a logged-in user, unless that was done recently. A login can be ended from a shell, and no
+ * request fails after that if the page may be read without one.
+ */
+export function checkLogin(): void {
+  const isDue = performance.now() - refreshedAtMs >= LOGIN_CHECK_INTERVAL_MS
+  if (isDue && session.value?.user !== undefined) void refreshSession()
+}
+
 export async function refreshSession(): Promise<void> {
+  refreshedAtMs = performance.now()
   const initialChangeCount = sessionChangeCount
   const reply = await callApi<Session>(SESSION_PATH)
   // The server reports a login error only once, so the previous error is kept if the new response has none.
