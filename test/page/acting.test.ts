@@ -236,6 +236,7 @@ test('a protected outlet is refused until that is overridden, and Cancel during 
   page.on('request', (request) => request.method() === 'POST' && posted.push(new URL(request.url()).pathname))
   await button(page, /NAS on/).click()
   await button(dialog(page), 'Check again').waitFor()
+  await shows(dialog(page), /^(?!.*--protected).*strip\/4 \(NAS\) is protected/)
   await page.getByLabel('Switch this outlet even though it is protected').check()
   const name = await dialog(page)
     .getByText(/^Type .* to confirm/)

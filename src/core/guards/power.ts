@@ -74,7 +74,7 @@ function checkProtectedOutlet({ state, host, ownOperation }: GuardContext): stri
   )
   if (ref === undefined) return undefined
   const label = findOutletPolicy(state, ref)?.label
-  return `Outlet ${outletKey(ref)}${label === undefined ? '' : ` (${label})`} is protected. It can only be switched manually, with --protected.`
+  return `Outlet ${outletKey(ref)}${label === undefined ? '' : ` (${label})`} is protected. It can only be switched manually, by overriding its protection.`
 }
 
 function checkHostRunsWatchdog({ state, host, purpose }: GuardContext): string | undefined {
