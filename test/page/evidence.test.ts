@@ -45,7 +45,14 @@ test('a problem shows what its power cycle rested on, and an operator downloads 
   )
   expect(await accessibilityProblems(page)).toEqual([])
 
-  const [download] = await Promise.all([page.waitForEvent('download'), link(page, DOWNLOAD).click()])
+  const error = { code: 'unavailable', sentence: 'This watchdog cannot build a support file.' }
+  await page.route(/\/page\/support\?/, (route) => route.fulfill({ status: 503, json: { error } }), { times: 1 })
+  await page.getByText(DOWNLOAD).click()
+  await shows(card(page, 'Details').getByRole('alert'), `Nothing was downloaded. ${error.sentence}`)
+
+  const [download] = await Promise.all([page.waitForEvent('download'), button(page, DOWNLOAD).click()])
+  expect(download.suggestedFilename()).toMatch(/^proxmox-watchdog-support-\d+\.json$/)
+  expect(await card(page, 'Details').getByRole('alert').innerText()).toBe('')
   const text = readFileSync(await download.path(), 'utf8')
   expect(text).not.toMatch(/pve\d|db1|admin/)
   const parsed = parseSupportFile(JSON.parse(text))
@@ -56,7 +63,7 @@ test('a problem shows what its power cycle rested on, and an operator downloads 
 
   const anonymous = await visit(problem)
   await shows(card(anonymous, 'Details'), 'pve3 is down')
-  expect(await link(anonymous, DOWNLOAD).count()).toBe(0)
+  expect(await button(anonymous, DOWNLOAD).count()).toBe(0)
 })
 
 test('a problem that has ended is a line on the overview and under Alerts, which opens its screen', async () => {

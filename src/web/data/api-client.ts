@@ -9,6 +9,8 @@ export type Reply<Value> = Result<{ value: Value }, CodedFailure>
 type Options = {
   readonly body?: object
   readonly csrf?: string
+  /** Set if a successful response is to be returned as a `Blob`. */
+  readonly isFile?: boolean
   readonly timeoutMs?: number
   readonly signal?: AbortSignal
 }
@@ -28,7 +30,7 @@ export function encodedPath(parts: TemplateStringsArray, ...values: readonly (st
 /** Sends a GET, or a POST if there is a body. It never throws and never retries. */
 export async function callApi<Value>(
   path: string,
-  { body, csrf = '', timeoutMs = TIMEOUT_MS, signal }: Options = {},
+  { body, csrf = '', isFile, timeoutMs = TIMEOUT_MS, signal }: Options = {},
 ): Promise<Reply<Value>> {
   const controller = new AbortController()
   const abort = () => controller.abort()
@@ -43,7 +45,7 @@ export async function callApi<Value>(
     const response = await fetch(toRelativeUrl(path), { ...postOptions, redirect: 'manual', signal: controller.signal })
     if (response.type === 'opaqueredirect')
       return failure('no-reply', 'A proxy redirected the request. Reload the page to log in to the proxy.')
-    const payload = await response.json()
+    const payload = await (isFile && response.ok ? response.blob() : response.json())
     if (response.ok) return { ok: true, value: payload }
     const { code, sentence } = payload.error ?? payload
     return typeof sentence === 'string'

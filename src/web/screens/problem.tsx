@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks'
 import { type Overview, PAGE_PATHS, type ProblemReport } from '../../api/page.ts'
 import { formatClockTime } from '../../api/text/format.ts'
 import { ActionButton } from '../actions/button.tsx'
-import { encodedPath, toRelativeUrl } from '../data/api-client.ts'
+import { encodedPath } from '../data/api-client.ts'
 import { formatApproximateAge, isStale } from '../data/live.ts'
 import { session } from '../data/session.ts'
 import { Headline } from '../frame/headline.tsx'
@@ -14,6 +14,7 @@ import { SentenceTimeline, stripProbeDetails } from '../parts/timeline.tsx'
 import { Badge, SEVERITY_TONE } from '../parts/tone.tsx'
 import { AlertDetails } from './alert.tsx'
 import { GuestTable } from './guests.tsx'
+import { SupportDownload } from './support-download.tsx'
 
 /** The screen that notifications link to: the problem of the alert `id`, while it lasts and after it has ended. */
 export function ProblemScreen({ id, overview }: { id: string; overview: Overview }) {
@@ -112,20 +113,6 @@ function ActionBasis({ timeline }: Pick<ProblemReport, 'timeline'>) {
         ))}
       </ul>
     </Card>
-  )
-}
-
-function SupportDownload({ id }: { id: string }) {
-  return (
-    <p>
-      <a href={toRelativeUrl(PAGE_PATHS.support + encodedPath`?alert=${id}`)} download>
-        Download a support file
-      </a>{' '}
-      <span class="dim">
-        for a bug report. It holds the version, the configuration, and the events, messages and decisions around this
-        problem. It has no secrets, journals or free text, and names and addresses are replaced.
-      </span>
-    </p>
   )
 }
 
