@@ -168,6 +168,16 @@ test('a risk leaves the overview when it is accepted, and returns when that is u
   await page.getByText(sentence).waitFor()
 })
 
+test('a long notice covers less than a quarter of a phone', async () => {
+  const page = await visit('', { ...SCREENS.phone, as: 'deputy' })
+  const reply = { ok: true, sentence: 'This sentence is one of many. '.repeat(20) }
+  await page.route('**/api/v1/orders', (route) => route.fulfill({ json: reply }))
+  // A success goes away by itself, so the page measures it as soon as it appears.
+  const height = page.waitForFunction(() => document.querySelector<HTMLElement>('[aria-label=Outcome]')?.offsetHeight)
+  await act(card(page, 'Recovery'), 'Pause')
+  expect(await (await height).jsonValue()).toBeLessThan(SCREENS.phone.viewport.height / 4)
+})
+
 test('the audit marks a finding as soon as it is accepted', async () => {
   const page = await visit('#/audit', { as: 'deputy' })
   const finding = page.getByRole('article').filter({ hasText: 'Notifications have no fallback' })
