@@ -160,7 +160,7 @@ describe('alerts', () => {
       const rule = {
         matchers: [],
         isIgnoreRule: true,
-        risk: { id: risk, severity: 'warning', subjects: [], alerts: [] },
+        risk: { id: risk, title: 'It stays down', severity: 'warning', subjects: [], alerts: [] },
       }
       return { id, ...rule, startsMs: 0, endsMs: 2e14, by: 'cli:anna', comment: '' }
     }

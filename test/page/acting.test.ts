@@ -160,10 +160,12 @@ test('a risk leaves the overview when it is accepted, and returns when that is u
   const page = await visit('', { as: 'deputy' })
   const risks = card(page, 'Not protected yet')
   const sentence = (await risks.getByRole('listitem').first().locator('p').textContent()) ?? ''
-  expect(await act(row(risks, sentence), 'Accept risk')).toContain('is now accepted')
+  const outcome = await act(row(risks, sentence), 'Accept risk')
+  const title = /^The risk “(.*)” is now accepted/.exec(outcome)?.[1] ?? outcome
+  expect(sentence).toContain(title)
   await page.getByText(sentence).waitFor({ state: 'detached' })
   await page.goto(`${site().url}#/alerts`)
-  await act(row(card(page, 'Silences and ignored alerts'), 'Risk '), 'Stop ignoring')
+  expect(await act(row(card(page, 'Silences and ignored alerts'), title), 'Stop ignoring')).toContain(title)
   await page.goto(`${site().url}#/`)
   await page.getByText(sentence).waitFor()
 })

@@ -60,7 +60,7 @@ test('an ignore rule reaches a follower as it is', () => {
 test('two risks that one person has accepted without a comment both reach a follower', () => {
   const [leader, follower] = [instance(0), instance(0)]
   const rules = ['one-channel', 'nobody-outside'].map((id) => {
-    const risk = { id, severity: 'warning', subjects: [], alerts: [] } as const
+    const risk = { id, title: id, severity: 'warning', subjects: [], alerts: [] } as const
     return { matchers: [], isIgnoreRule: true, risk, by: 'anna', comment: '', endsMs: NEVER_MS } as const
   })
   for (const rule of rules) leader.store.transact((rows) => rows.insertSilence({ ...rule, startsMs: 0 }))

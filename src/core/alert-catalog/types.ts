@@ -151,6 +151,8 @@ export type SilencedProblem = {
 /** `alerts` has the labels of the alerts that report the risk. */
 export type AcceptedRisk = {
   readonly id: string
+  /** What the risk said when it was accepted. It names the acceptance, even after the risk has gone. */
+  readonly title: string
   readonly severity: 'info' | 'warning' | 'critical'
   readonly subjects: readonly string[]
   readonly alerts: readonly Labels[]

@@ -35,7 +35,7 @@ test('ignore rules and accepted risks get fields of their own, and a silence sta
   expect([matchers, ['ignored', ...matchers], ['ignored', JSON.stringify(risk)]].map(convertMatchers)).toEqual([
     { matchers },
     { matchers, isIgnoreRule: true },
-    { matchers: [], isIgnoreRule: true, risk },
+    { matchers: [], isIgnoreRule: true, risk: { ...risk, title: 'one-channel' } },
   ])
 })
 

@@ -83,11 +83,16 @@ export function shortenGuestNames(text: string): string {
 
 type SilenceTarget = { readonly matchers: readonly string[]; readonly isIgnoreRule?: true; readonly risk?: object }
 
-/** An ignore rule had `ignored` as its first matcher, and an accepted risk had its JSON as the second. */
+/**
+ * An ignore rule had `ignored` as its first matcher, and an accepted risk had its JSON as the second. A risk had no
+ * title, so its ID takes that place.
+ */
 export function convertMatchers(oldMatchers: readonly string[]): SilenceTarget {
   const [mark, ...matchers] = oldMatchers
   if (mark !== 'ignored') return { matchers: oldMatchers }
   const risk = matchers[0]?.startsWith('{') ? parseJsonObject(matchers[0]) : undefined
   const isRisk = Array.isArray(risk?.subjects) && Array.isArray(risk.alerts)
-  return isRisk ? { matchers: [], isIgnoreRule: true, risk } : { matchers, isIgnoreRule: true }
+  return isRisk
+    ? { matchers: [], isIgnoreRule: true, risk: { ...risk, title: risk.id } }
+    : { matchers, isIgnoreRule: true }
 }

@@ -1,6 +1,7 @@
 import { compareSeverity } from '../alert-catalog/severity.ts'
 import type { AcceptedRisk, Silence } from '../alert-catalog/types.ts'
 import { createIgnoreFilter, NEVER_MS } from '../alerts/routing/ignoring.ts'
+import { stripFinalPeriod } from '../format.ts'
 import { failure } from '../result.ts'
 import { getRiskId, groupRisks, type Risk } from '../risk-catalog/risk.ts'
 
@@ -34,6 +35,7 @@ export function buildAcceptance(id: string, risks: readonly Risk[], silences: re
   const [risk] = groupRisks(open)
   if (risk === undefined) return failure('already-ignored', `Risk ${id} has already been accepted.`)
   const alerts = open.flatMap((each) => each.alerts ?? [])
-  const accepted: AcceptedRisk = { id: getRiskId(risk), severity: risk.severity, subjects: risk.subjects, alerts }
+  const { sentence, severity, subjects } = risk
+  const accepted: AcceptedRisk = { id, title: stripFinalPeriod(sentence), severity, subjects, alerts }
   return { ok: true, risk, rule: { matchers: [], isIgnoreRule: true, risk: accepted, endsMs: NEVER_MS } } as const
 }

@@ -5,12 +5,7 @@ import { toEventSubject } from '../../core/alerts/event-subject.ts'
 import { acknowledgeIncident, getAlertSummary, withdrawAcknowledgement } from '../../core/alerts/incidents/incident.ts'
 import { cancelsRestart, quoteAlerts } from '../../core/alerts/incidents/reach.ts'
 import { findMutedGuest } from '../../core/alerts/routing/guest-mute.ts'
-import {
-  buildIgnoreRule,
-  describeIgnoreRule,
-  getRuleLabels,
-  listChangedRules,
-} from '../../core/alerts/routing/ignoring.ts'
+import { buildIgnoreRule, getRuleLabels, listChangedRules } from '../../core/alerts/routing/ignoring.ts'
 import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { describeMatchingAlerts, isIgnoreRule } from '../../core/alerts/routing/muting.ts'
 import {
@@ -247,11 +242,8 @@ export function executeAccept(
     if (!built.ok) return built
     const { id } = rows.insertSilence({ ...built.rule, startsMs: nowMs, by, comment })
     tx.afterCommit(() => effects.reevaluateMuting('firing'))
-    return {
-      ...successResponse('ignored', `${describeIgnoreRule(built.rule)} is now accepted.`),
-      id,
-      deed: `accepted the risk ${riskId}`,
-    }
+    const name = nameSilence(built.rule, readSurroundings(tx))
+    return { ...successResponse('ignored', `${capitalize(name)} is now accepted.`), id, deed: `accepted ${name}` }
   })
 }
 
@@ -278,7 +270,7 @@ export function executeUnsilence(tx: AlertTransaction, id: number, by: string): 
     const about = findSilenceLabels(found, surroundings)
     if (isIgnoreRule(found))
       return {
-        ...successResponse('silence-ended', `${name} is no longer ignored.`),
+        ...successResponse('silence-ended', `${capitalize(name)} is no longer ignored.`),
         deed: `stopped ignoring ${name}`,
         about,
       }

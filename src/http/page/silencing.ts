@@ -115,7 +115,7 @@ export function previewEndSilence(daemon: Daemon, silenceId: number): PreviewDet
     return refusedPreview('unknown-silence', `Silence ${silenceId} does not exist or has expired.`)
   const surroundings = readSurroundings(daemon)
   const name = nameSilence(found, surroundings)
-  if (isIgnoreRule(found)) return { will: [`${name} will be reported again.`] }
+  if (isIgnoreRule(found)) return { will: [`${capitalize(name)} will be reported again.`] }
   if (describeMutedGuest(daemon, found.matchers) !== undefined)
     return { will: [`Alerts about ${name} will be sent again, including those that are still firing.`] }
   const silenced = surroundings.firing.filter(({ muted }) => muted?.by === 'silence' && muted.id === silenceId)

@@ -4,7 +4,7 @@ import { ActionButton } from '../actions/button.tsx'
 import { serverNow } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
 import { Card } from './card.tsx'
-import { joinWithDots } from './text.tsx'
+import { InlineText, joinWithDots } from './text.tsx'
 
 export function toEndAction({ id, ignored, guest }: SilenceRow): Action {
   return { order: guest ? 'unmute' : ignored ? 'unignore' : 'end-silence', id }
@@ -37,7 +37,7 @@ export function SilencesCard({ title, silences }: { title: string } & Pick<Overv
 }
 
 function Subject({ guest, name }: SilenceRow) {
-  if (guest === undefined) return <>{name}</>
+  if (guest === undefined) return <InlineText text={name} />
   return (
     <>
       No alert about <a href={linkTo('guest', guest.id)}>{guest.name}</a> is sent.

@@ -17,7 +17,7 @@ type Target = Pick<Silence, 'matchers' | 'isIgnoreRule' | 'risk' | 'problem'>
 export function nameSilence(silence: Target, { firing, clusters }: Surroundings): string {
   const { matchers, isIgnoreRule, risk, problem } = silence
   if (problem !== undefined) return `the problem “${problem.title}”`
-  if (risk !== undefined) return describeIgnoreRule(silence)
+  if (risk !== undefined) return `the risk “${risk.title}”`
   const muted = findMutedGuest(matchers)
   if (muted !== undefined) return findGuestName(clusters, muted.cluster, muted.guest) ?? `guest ${muted.vmid}`
   const alerts = listMatchingAlerts(matchers, firing)
