@@ -15,6 +15,7 @@ import { RisksCard } from './risks.tsx'
 import { UnansweredApplications } from './unanswered-applications.tsx'
 import { isUpdating, PatchingCard, UpdatesCard } from './updates.tsx'
 import { UpsCard } from './ups.tsx'
+import { Wall } from './wall.tsx'
 
 const MAX_RECENT_PROBLEMS = 5
 /**
@@ -35,7 +36,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
   const clusterCards = clusters.map((cluster) => <ClusterCard key={cluster.id} cluster={cluster} />)
   // The UPS card is hidden while the headline shows a power failure, because the headline includes the battery status.
   const upsCard = ups && overview.headline.problem !== 'power' && (
-    <UpsCard {...ups} aside={renderMoreLink('ups', 'Power plan')} />
+    <UpsCard {...ups} plan={isKiosk ? [] : ups.plan} aside={renderMoreLink('ups', 'Power plan')} />
   )
   const instances = pair && (
     <Card
@@ -53,28 +54,25 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
     </Card>
   )
 
-  // A wall display cannot be scrolled, so the cards are arranged in three columns.
   if (isKiosk) {
     return (
-      <div class="wall">
+      <Wall>
         <div class="stack">
           <Problems {...overview} />
           {updating && updatesCard}
+          {hostList}
+          <GuestsCard {...overview} />
           {(mode.state !== 'armed' || requests.length > 0) && recovery}
+        </div>
+        <div class="stack">
           {clusterCards}
+          {upsCard}
+          {strips}
           {instances}
           {mutes}
           <Notices {...overview} />
         </div>
-        <div class="stack">
-          {hostList}
-          <GuestsCard {...overview} />
-        </div>
-        <div class="stack">
-          {upsCard}
-          {strips}
-        </div>
-      </div>
+      </Wall>
     )
   }
   const manyHosts = hosts.length > LONG_HOST_LIST_THRESHOLD
