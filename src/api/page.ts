@@ -399,7 +399,7 @@ export type DownAfterOffer = Pick<ApplicationAction, 'cluster' | 'guest' | 'name
 
 type AlertRemedy =
   | ApplicationAction
-  /** Acknowledges the alert `id`, which announces a restart. `name` has the form `CLUSTER/qemu/100`. */
+  /** Acknowledges the alert `id`, which announces a restart. `name` is that of its guest. */
   | { readonly order: 'cancel-restart'; readonly id: number; readonly name: string }
 
 export type GuestRow = {

@@ -223,14 +223,38 @@ test('an operator allows restarts for an essential application, and cancels one 
   openPorts.delete(7000)
   await waitForAlert('PveApplicationRestart')
   await shows(applications, 'A restart was announced')
-  await act(applications, 'Acknowledge and cancel the restart')
+  await site().runUntil(async () =>
+    (await buildApplicationList(site().daemon)).guests.some(({ restart }) => restart.due),
+  )
+  await page.setViewportSize(SCREENS.phone.viewport)
+  await shows(card(page, 'What is wrong'), /restart in about \d/)
+  await button(card(page, 'What is wrong'), 'Cancel the restart').click()
+  await shows(dialog(page), /^Cancel the restart of c3 \(103\) What will happen.*Go back Cancel the restart$/i)
+  const countLines = (element: Element) => {
+    const range = document.createRange()
+    range.selectNodeContents(element)
+    return range.getClientRects().length
+  }
+  for (const choice of await dialog(page).getByRole('button').all()) expect(await choice.evaluate(countLines)).toBe(1)
+  await confirm(page, 'Cancel the restart')
   await shows(applications, 'The restart was cancelled')
   await act(applications, 'Delete')
   await link(applications, 'Wiki').waitFor({ state: 'detached' })
 })
 
-test('on a phone, the card of a dead application restarts its guest after a warning about what still answers', async () => {
+test('on a phone, a guest’s screen begins with its dead application and its button, and then lists its applications', async () => {
   openPorts.delete(2283)
+  const alert = await waitForAlert('PveApplicationDown')
+  const page = await visit('#/guest/103', { ...SCREENS.phone, as: 'admin' })
+  const trouble = card(page, 'What is wrong')
+  await shows(page.getByRole('main'), /c3 \(103\) running application down What is wrong Immich.* is down/)
+  await shows(page.getByRole('heading', { level: 2 }), /^What is wrong Applications .*Graphs Events$/)
+  expect(await link(trouble, /^Immich/).getAttribute('href')).toBe(`#/alerts/${alert}`)
+  expect((await button(trouble, 'Restart guest').boundingBox())?.y).toBeLessThan(SCREENS.phone.viewport.height / 2)
+  expect(await accessibilityProblems(page)).toEqual([])
+})
+
+test('on a phone, the card of a dead application restarts its guest after a warning about what still answers', async () => {
   const page = await visit(`#/alerts/${await waitForAlert('PveApplicationDown')}`, { ...SCREENS.phone, as: 'admin' })
   await shows(card(page, 'Problem'), /as essential.*Restart guest Acknowledge .*More actions$/)
   await shows(card(page, 'The newest message'), /Delivered by \S+ It rang because/)

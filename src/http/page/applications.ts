@@ -31,17 +31,23 @@ function findRecord(state: State, { source, labels }: Incident) {
 }
 
 /** Offers to stop watching an application that may have been removed, or to cancel an announced restart. */
-export function findApplicationRemedy(state: State, incident: Incident): AlertRow['remedy'] {
-  const { alertname, cluster = '', guest = '', vmid, application: id } = incident.labels
+export function findApplicationRemedy(daemon: Daemon, incident: Incident): AlertRow['remedy'] {
+  const { alertname, cluster = '', guest = '', application: id } = incident.labels
+  const state = daemon.state()
   const record = findRecord(state, incident)
   if (isAlert(alertname, 'PveApplicationRestart')) {
     const isPending = isCancellable(state, incident)
-    return isPending ? { order: 'cancel-restart', id: incident.id, name: `${cluster}/${guest}` } : undefined
+    return isPending ? { order: 'cancel-restart', id: incident.id, name: nameGuest(daemon, incident) } : undefined
   }
   const application = record?.applications.find((each) => each.id === id && !each.isIgnored)
   if (record === undefined || application === undefined || isLetRing(application)) return undefined
-  const name = `${formatApplication(withName(record, application))} in guest ${vmid}`
+  const name = `${formatApplication(withName(record, application))} in ${nameGuest(daemon, incident)}`
   return { order: 'choose-application', cluster, guest, name, choice: { do: 'stop-watching', id: application.id } }
+}
+
+function nameGuest(daemon: Daemon, { labels }: Incident): string {
+  const [found] = findGuests(daemon, `${labels.cluster}/${labels.guest}`)
+  return found === undefined ? `guest ${labels.vmid}` : formatGuestName(found.guest)
 }
 
 export function findRestartOffer(daemon: Daemon, incident: Incident): RestartAction | undefined {

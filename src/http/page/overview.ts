@@ -189,7 +189,7 @@ function buildAlertingSections(daemon: Daemon, now: Instant): AlertingSections {
     if (alerting === undefined) return ALERTING_UNAVAILABLE
     const status = alerting.status()
     const alerts = buildAlertRows(alerting.list({ status: 'firing', limit: MAX_PAGE_ALERTS }), (incident) => ({
-      remedy: findApplicationRemedy(daemon.state(), incident),
+      remedy: findApplicationRemedy(daemon, incident),
       restart: findRestartOffer(daemon, incident),
       downAfterOffers: listDownAfterOffers(daemon, incident),
     }))

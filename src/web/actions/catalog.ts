@@ -59,7 +59,7 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
     case 'allow-restarts':
       return ['Allow restarts', 'Allow restarts for dead applications']
     case 'cancel-restart':
-      return ['Acknowledge and cancel the restart', `Cancel the restart of guest ${action.name.split('/').at(-1)}`]
+      return ['Cancel the restart', `Cancel the restart of ${action.name}`]
     case 'acknowledge':
       return ['Acknowledge', 'Acknowledge this problem']
     case 'unacknowledge':
@@ -132,6 +132,9 @@ function choiceLabels({ choice, name }: ApplicationAction): readonly [verb: stri
     }
   }
 }
+
+/** Returns the label of the button that closes a dialog. Beside "Cancel the restart", "Cancel" would be ambiguous. */
+export const getDismissalLabel = ({ order }: Action) => (order === 'cancel-restart' ? 'Go back' : 'Cancel')
 
 const describeTarget = (target: string) => (target === '*' ? 'all hosts' : target)
 

@@ -9,7 +9,7 @@ import { InlineText, SentenceList, StatusList } from '../parts/text.tsx'
 import { Note } from '../parts/tone.tsx'
 import { LoginForm } from '../screens/login.tsx'
 import { proposeAction, proposedAction } from './button.tsx'
-import { actionLabels, isDangerous, NOTE_FIELD_BY_ACTION } from './catalog.ts'
+import { actionLabels, getDismissalLabel, isDangerous, NOTE_FIELD_BY_ACTION } from './catalog.ts'
 import { sendAction, showNotice } from './immediate.tsx'
 import { ActionOptions } from './options.tsx'
 import { isPlainSuccess } from './outcome.ts'
@@ -81,7 +81,7 @@ function Dialog({ action, session }: { action: Action; session: Session }) {
             </p>
             <LoginForm session={session} />
             <button type="button" onClick={close}>
-              Cancel
+              {getDismissalLabel(action)}
             </button>
           </>
         )}
@@ -202,7 +202,7 @@ function ConfirmationForm({ action, send }: { action: Action; send: (call: Actio
       )}
       <div class="choices">
         <button type="button" onClick={close}>
-          Cancel
+          {getDismissalLabel(action)}
         </button>
         {errorMessage ? (
           <button key="check" type="button" disabled={checking} onClick={refreshPreview}>

@@ -81,7 +81,7 @@ function NoticeTitle({ title, silenced, acknowledgedBy }: ProblemRow) {
 }
 
 /** Returns the address of a problem's own screen. A problem without an alert has none, and links to its subject. */
-function linkToProblem({ alerts: [alert], link }: ProblemRow): string | undefined {
+export function linkToProblem({ alerts: [alert], link }: ProblemRow): string | undefined {
   return alert === undefined ? link && linkTo(link.screen, link.id) : linkTo('alerts', alert)
 }
 

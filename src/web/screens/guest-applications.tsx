@@ -1,5 +1,4 @@
 import { useState } from 'preact/hooks'
-import type { Overview } from '../../api/page.ts'
 import type { GuestApplicationRows } from '../../api/page-applications.ts'
 import { capitalize } from '../../core/format.ts'
 import { explainForbiddenPort, type PortCheck } from '../../core/guests/applications/ports.ts'
@@ -31,12 +30,12 @@ const PROTOCOL_OPTIONS = [
 const DNS_PORT = '53'
 
 /** Shows the applications of one guest, with the operator's choices. */
-export function GuestApplications({ view, overview }: Props & { overview: Overview }) {
+export function GuestApplications({ view }: Props) {
   const { address, isAddressConfirmed, notWatched, applications } = view
   const place = joinWithDots(address, !isAddressConfirmed && 'unconfirmed')
   return (
     <Card title="Applications" aside={<span class="dim">{place}</span>}>
-      <RestartStage view={view} overview={overview} />
+      <RestartStage view={view} />
       {notWatched && (
         <p>
           <b>Not watched.</b> <InlineText text={notWatched.sentence} />
@@ -63,21 +62,15 @@ function describeWait({ due, hold }: GuestApplicationRows['restart']): string {
   return remainingMs === undefined ? '' : `It comes in about ${formatRoundedDuration(remainingMs)}.`
 }
 
-function RestartStage({ view, overview }: Props & { overview: Overview }) {
+function RestartStage({ view }: Props) {
   const { stage, since, failure } = view.restart
   if (stage === undefined || since === undefined) return null
   const [tone, event, outlook] = STAGE_NOTES[stage]
-  const cancellation = overview.alerts
-    .map(({ remedy }) => remedy)
-    .find((remedy) => remedy?.order === 'cancel-restart' && remedy.name === `${view.cluster}/${view.guest}`)
   return (
-    <>
-      <Note tone={tone}>
-        {event} {formatApproximateAge(Date.parse(since))} ago.{' '}
-        {stage === 'announced' ? describeWait(view.restart) : (failure ?? outlook)}
-      </Note>
-      {cancellation && <ActionButton action={cancellation} />}
-    </>
+    <Note tone={tone}>
+      {event} {formatApproximateAge(Date.parse(since))} ago.{' '}
+      {stage === 'announced' ? describeWait(view.restart) : (failure ?? outlook)}
+    </Note>
   )
 }
 

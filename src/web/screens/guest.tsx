@@ -1,6 +1,5 @@
 import { useEffect } from 'preact/hooks'
 import { type GuestDetails, type Overview, PAGE_PATHS } from '../../api/page.ts'
-import { ActionButton } from '../actions/button.tsx'
 import { answeredActionCount } from '../actions/immediate.tsx'
 import { encodedPath } from '../data/api-client.ts'
 import { formatApproximateAge } from '../data/live.ts'
@@ -14,6 +13,7 @@ import { Badge } from '../parts/tone.tsx'
 import { GuestApplications } from './guest-applications.tsx'
 import { GuestComeback } from './guest-comeback.tsx'
 import { GuestSilences, MuteButton } from './guest-muting.tsx'
+import { GuestTrouble } from './guest-trouble.tsx'
 
 /** The detail screen of a guest. `id` is its number, or has the form `CLUSTER/qemu/100`. */
 export function GuestScreen({ id, overview }: { id: string; overview: Overview }) {
@@ -33,38 +33,30 @@ export function GuestScreen({ id, overview }: { id: string; overview: Overview }
 }
 
 function GuestDetailsView({ guest, overview }: { guest: GuestDetails; overview: Overview }) {
-  const { id, cluster, name, vmid, node, lastBackup, action, events } = guest
+  const { id, cluster, name, vmid, node, lastBackup, applications, events } = guest
   const target = id.slice(cluster.length + 1)
   const host = overview.hosts.find((row) => row.cluster === cluster && row.node?.name === node)
+  const hasDeadApplication = guest.tone === 'ok' && applications?.applications.some(({ state }) => state === 'down')
   return (
     <>
-      <div class="row spread">
+      <div class="guest-head">
         <div class="row">
           <h1>
             {name} ({vmid})
           </h1>{' '}
-          <Badge tone={guest.tone}>{guest.state}</Badge>
+          <Badge tone={guest.tone}>{guest.state}</Badge>{' '}
+          {hasDeadApplication && <Badge tone="critical">application down</Badge>}
         </div>
-        <div class="row">
+        <GuestTrouble guest={guest} overview={overview} />
+        <div class="row tools">
           <ProxmoxLink overview={overview} cluster={cluster} resource={target} />
-          {action && <ActionButton action={action} />}
           <MuteButton guest={guest} />
         </div>
       </div>
       <GuestSilences guest={guest} overview={overview} />
       <div class="columns">
-        <div class="stack">
-          <Graphs subject={{ cluster, target }} />
-          <Card title="Events">
-            {events.length === 0 ? (
-              <p class="dim">No recent events for this guest.</p>
-            ) : (
-              <SentenceTimeline rows={events} />
-            )}
-          </Card>
-        </div>
-        <div class="first stack">
-          {guest.applications && <GuestApplications view={guest.applications} overview={overview} />}
+        <div class="side stack">
+          {applications && <GuestApplications view={applications} />}
           {guest.comeback && <GuestComeback {...guest.comeback} />}
           <Card title="Details">
             <DefinitionList
@@ -75,6 +67,16 @@ function GuestDetailsView({ guest, overview }: { guest: GuestDetails; overview: 
                 ...guest.facts,
               ]}
             />
+          </Card>
+        </div>
+        <div class="stack">
+          <Graphs subject={{ cluster, target }} />
+          <Card title="Events">
+            {events.length === 0 ? (
+              <p class="dim">No recent events for this guest.</p>
+            ) : (
+              <SentenceTimeline rows={events} />
+            )}
           </Card>
         </div>
       </div>
