@@ -40,7 +40,10 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'other node hung just after its cut': chronicle.cutBeforeOtherHang.has(subject),
     'spare lost power': spec.spare === 'yes' && subjectNode === cluster.nodes.at(-1) && absence?.by === 'power',
     'shut down on battery during its maintenance':
-      absence?.by === 'watchdog' && absence.isOnBattery && absence.isShutdown === true,
+      chronicle.maintenanceUntilMs.has(subject) &&
+      absence?.by === 'watchdog' &&
+      absence.isOnBattery &&
+      absence.isShutdown === true,
     'spare hung without a meter':
       spec.spare === 'yes' &&
       spec.outlets === 'unmetered' &&
