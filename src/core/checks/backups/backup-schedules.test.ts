@@ -581,6 +581,17 @@ describe('the state of a job in the report', () => {
     })
   })
 
+  test('a job whose run has failed stays failed after its selection of guests is edited', () => {
+    const listed = run(night(0), { error, options: '100 101 --quiet 1 --storage nas' })
+    expect(reportOf({ runs: [listed, weeklyRun] }).jobs).toMatchObject([{ state: 'failed' }, { state: 'ok' }])
+  })
+
+  test('a job whose run was aborted is failed, although a manual backup has failed since', () => {
+    const aborted = { ...run(night(0), { vmids: [] }), status: 'interrupted by signal' }
+    const manual = run(night(0) + HOUR_S, { error, options: '100 101 --storage nas' })
+    expect(reportOf({ runs: [manual, aborted, run(night(1)), weeklyRun] }).jobs[0]).toMatchObject({ state: 'failed' })
+  })
+
   test('a job has failed if only the backup of a template has', () => {
     const guests = [guest(100, 'pve1'), guest(101, 'pve1', { template: true })]
     const lines = [

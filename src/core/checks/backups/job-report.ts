@@ -1,6 +1,7 @@
 import { isAbortedBackupRun, listGuestBackupResults } from '../../cluster/backup-results.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import type { BackupJob, BackupRun } from '../../cluster/types.ts'
+import { memoizeByIdentity } from '../../state/memoize.ts'
 import type { ClusterContext } from '../frame/check.ts'
 import { findNextDueS } from './calendar.ts'
 import { type ExpectedBackup, listJobsDueAt, mayBelongToJob } from './expected-backups.ts'
@@ -11,19 +12,23 @@ import { getBackupHistory, getBackupIndex, mayBeSameStorage } from './runs.ts'
 
 /** Jobs with the same guests and storage can be told apart only by the time at which they were due. */
 function isRunOfJob(run: BackupRun, job: BackupJob, context: ClusterContext): boolean {
-  if (!mayBelongToJob(job, run)) return false
-  const dueJobs = listJobsDueAt(run, context).filter((other) => mayBelongToJob(other, run))
-  return dueJobs.length === 0 || dueJobs.includes(job)
+  const dueJobs = listJobsDueAt(run, context)
+  const matching = dueJobs.filter((other) => mayBelongToJob(other, run))
+  if (matching.length > 0) return matching.includes(job)
+  // The job's guests may have been edited since the run, which is then recognized by its time.
+  return mayBelongToJob(job, run, dueJobs.includes(job) ? run.startS : 0)
 }
 
 export function findLastRunS(job: BackupJob, context: ClusterContext): number | undefined {
   return getBackupIndex(context).runs.find((run) => isRunOfJob(run, job, context))?.startS
 }
 
+const indexResults = memoizeByIdentity((run: BackupRun) => new Map(listGuestBackupResults(run)))
+
 /** Returns how the job's own last attempt at a guest has ended, or undefined if it has made none. */
 export function findOwnResult(job: BackupJob, guest: GuestModel, context: ClusterContext): 'ok' | 'failed' | undefined {
   for (const run of getBackupIndex(context).runs) {
-    const [, result] = listGuestBackupResults(run).find(([vmid]) => vmid === guest.vmid) ?? []
+    const result = indexResults(run).get(guest.vmid)
     const isAttempt = result !== undefined || (run.node === guest.node && isAbortedBackupRun(run))
     if (isAttempt && isRunOfJob(run, job, context)) return result?.ok ? 'ok' : 'failed'
   }
