@@ -21,6 +21,8 @@ test('a host whose reboot hangs is shown as power-cycled, then as booting, and t
   expect.soft([getRun()?.hosts[0]?.text, getCause()?.doing]).toEqual(['booting', 'Waiting for it to boot'])
   night.stops('wrong-kernel')
   expect(getRun()?.hosts[0]).toMatchObject({ text: 'in service, not fully updated', tone: 'critical' })
+  night.order('resume')
+  expect(getRun()?.hosts[0]?.text).not.toContain('in service')
 })
 
 test('a host that an update has stopped waiting for is not shown as booting', () => {

@@ -429,6 +429,20 @@ test('a silence covers a subject that returns, and one that is firing only until
   expect(posts(bench, 'mail').slice(before.length)).toEqual(['Storage tank is almost full'])
 })
 
+test('an alert that has become worse can be silenced, until its severity rises', async () => {
+  state = healthySiteState()
+  const bench = await start({ ringsWhenNeeded: true })
+  const full = own('PveStorageFull', 'Storage tank is almost full', { storage: 'tank' }, 'warning')
+  await bench.submitAlerts(full)
+  await bench.submitAlerts({ ...full, isWorse: true })
+  silence(bench, bench.incident('PveStorageFull').id)
+  await bench.advance(5 * MINUTE)
+  expect(bench.incident('PveStorageFull').muted?.by).toBe('silence')
+  await bench.submitAlerts({ ...full, severity: 'critical' })
+  await bench.advance(MINUTE)
+  expect(bench.incident('PveStorageFull').muted).toBeUndefined()
+})
+
 test('“Acknowledge” under a ring does not reach a later turn for the worse', async () => {
   const waiting = []
   const channels = [{ ...channelPolicy('chat'), buttons: 'acknowledge' }, channelPolicy('mail')]

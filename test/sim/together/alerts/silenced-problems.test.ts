@@ -4,6 +4,17 @@ import { listProblemViews } from '../../../../src/http/views/problems.ts'
 import { MINUTE } from '../../setup.ts'
 import { open as openNight } from '../guest-night.ts'
 
+/** The watchdog goes down with this site, which does not return by itself. */
+const STAYS_OFF = {
+  nodes: '1',
+  upses: 'one',
+  battery: 'small',
+  outlets: 'none',
+  watchdog: 'guest',
+  stayUp: 'no',
+  firmware: 'stays off',
+}
+
 async function open(spec) {
   const night = await openNight(spec)
   const findProblem = (kind) => listProblemViews(night.site.watchdog.daemon).find((problem) => problem.kind === kind)
@@ -85,10 +96,7 @@ test('a shutdown on battery that fails rings, although the power failure is sile
 })
 
 test('the call to bring the site back rings, although an earlier power failure is still silenced', async () => {
-  const night = await open({
-    ...{ nodes: '1', upses: 'one', battery: 'small', outlets: 'none' },
-    ...{ watchdog: 'guest', stayUp: 'no', firmware: 'stays off' },
-  })
+  const night = await open(STAYS_OFF)
   const { act, wait, findProblem } = night
   act('mains-off')
   expect(await wait(3, () => findProblem('power')?.alerts.length > 0)).toBe(true)
@@ -99,6 +107,15 @@ test('the call to bring the site back rings, although an earlier power failure i
   act('mains-off')
   await wait(25)
   expect(night.messages().slice(messages.length)).toMatch(/CRITICAL.*press the power button/s)
+})
+
+test('a power failure that is already calling its owner can be silenced', async () => {
+  const night = await open({ ...STAYS_OFF, watchdog: 'laptop', primary: 'none' })
+  const { act, wait, findProblem } = night
+  act('mains-off')
+  expect(await wait(25, () => findProblem('power')?.action !== undefined)).toBe(true)
+  await night.silence('power')
+  expect(findProblem('power').silenced).toBe(true)
 })
 
 test('the acknowledgement of one host’s reboot leaves out another host that has failed with it, and is an event of its host', async () => {
