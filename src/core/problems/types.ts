@@ -111,7 +111,7 @@ export type ProblemAlert = {
 export type RestartProgress = {
   /** The alert's words without the fixed time that its message names. */
   readonly listed?: { readonly summary: string; readonly text: AlertText }
-  readonly doing: string
+  readonly doing?: string
   readonly due?: ExpectedEvent
 }
 

@@ -63,8 +63,8 @@ export async function loadProblemReport(daemon: Daemon, alertId: number): Promis
     Math.max(record?.ending?.atMs ?? state.ended ?? site.now.wallMs, ...starts) + SLACK_MS,
   ]
   const stored = await daemon.events({ sinceWallMs: fromMs, untilWallMs: toMs, limit: MAX_SEARCHED_EVENTS })
-  // These events repeat alerts, and the problem's own alerts are listed anyway.
-  const events = stored.filter(({ code }) => !code.startsWith('trouble-'))
+  // These events repeat alerts and their acknowledgements, and the problem's own are listed anyway.
+  const events = stored.filter(({ code }) => !code.startsWith('trouble-') && code !== 'alert-order')
   const unlisted = events.filter(({ host }) => host !== (cause.host ?? ''))
   const guestEvents = listGuestEvents(daemon, `${cause.cluster}/${cause.guest}`, unlisted)
   const guestIds = listGuestIds(

@@ -5,14 +5,17 @@ import { BUILT_IN_ALERTS } from '../../alerts/own/catalog.ts'
 import { describeRestartStage } from '../../checks/guests/applications.ts'
 import { stripFinalPeriod } from '../../format.ts'
 import type { ApplicationReport, RestartWait } from '../../state/features/applications.ts'
-import { words } from '../../words.ts'
+import { action, words } from '../../words.ts'
 import { findAlertGuest, findCheckContext } from '../down/site.ts'
 import { formatNameList } from '../format.ts'
 import type { ProblemAlert, RestartProgress } from '../types.ts'
 import type { PlainCause, ProblemContext } from './types.ts'
 
 const RESTARTING = 'The guest is being restarted. You are needed only if that does not help within ten minutes.'
-const HOW_TO_CANCEL = 'To cancel the restart, acknowledge this alert.'
+const HOW_TO_CANCEL = action({
+  text: 'To cancel the restart, acknowledge this alert.',
+  onPage: 'If you are working in the guest, choose "Cancel the restart".',
+})
 
 /** Identifies the problem that an alert shares with those of the applications that failed together with it. */
 export function findApplicationOutage({ state }: ProblemContext, labels: Labels): Pick<PlainCause, 'id' | 'outageMs'> {
@@ -60,7 +63,11 @@ function describeAnnouncement(alert: ProblemAlert, report: ApplicationReport | u
   const text = { finding, details, advice: BUILT_IN_ALERTS.PveApplicationRestart.firstStep }
   const { restartHold: hold, restartWait = {} } = report ?? {}
   const listed = { summary: summarizeFailure(alert), text: { ...text, advice: HOW_TO_CANCEL } }
-  const restartProgress = { listed, ...describeWait(alert, restartWait) }
+  // An acknowledgement cancels the restart at its next decision, which the list does not wait for.
+  const restartProgress =
+    alert.acknowledgedBy === undefined
+      ? { listed, ...describeWait(alert, restartWait) }
+      : { listed: { ...listed, text: { finding: describeRestartStage('cancelled') } } }
   const announcement = { ...alert, text, isAnnouncement: true, restartProgress } as const
   if (hold === undefined || restartWait.hold === undefined)
     return { ...announcement, summary: `${guestTitle} will be restarted in five minutes` }

@@ -63,6 +63,19 @@ test('the alert of a restart and the screen of its problem say what is true at e
   ])
 })
 
+test('a cancellation ends the countdown at once, and has one line in its problem’s history', async () => {
+  const { wait, daemon, readCard } = await openOutage(true)
+  const [id] = (await readCard()).alerts
+  daemon().alerting.acknowledge(id, 'anna', '')
+  const card = await readCard()
+  expect([card.due, JSON.stringify(card)]).toEqual([undefined, expect.stringContaining('was cancelled')])
+  await wait(0.5)
+  const { timeline } = await loadProblemReport(daemon(), id)
+  expect(timeline.flatMap(({ sentence }) => (sentence.includes('anna') ? sentence : []))).toEqual([
+    'Acknowledged by anna',
+  ])
+})
+
 test('a hold replaces the countdown of a restart', async () => {
   const { site, wait, readCard, readRestart, findAnnouncement } = await openOutage(true)
   void site.ask('pause', (daemon) => daemon.order({ order: 'pause', target: '*', by: 'anna', reason: '' }))
