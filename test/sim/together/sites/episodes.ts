@@ -67,6 +67,7 @@ export const SENTENCES = {
   'guest paused': 'the owner pauses $ in Proxmox',
   'guest stopped': 'the owner shuts $ down in Proxmox, or stops it there if it does not work',
   'guest started': 'the owner starts $ in Proxmox',
+  'guest started at another address': 'the owner starts $ in Proxmox, and it gets another address',
   'start sticks': 'the owner starts $, which sticks in its boot until they help it # min later',
   'start crashes': 'the owner starts $, which crashes # min into its boot',
   'guest rebooted': 'the owner reboots $ in Proxmox',

@@ -19,6 +19,7 @@ import type { Episode } from './episodes.ts'
 /** Proxmox VE 9.2 needs this long to stop a VM whose QEMU process hangs. */
 const KILL_MS = 72_000
 const PATIENCE_MS = 30 * MINUTE_MS
+const SPARE_ADDRESSES = ['192.0.2.177', '192.0.2.178']
 
 /** Does what the owner does to guests and to their start at boot. */
 export class GuestOwner {
@@ -48,6 +49,8 @@ export class GuestOwner {
         return guest !== undefined && site.atThisMoment(() => this.#stopByAnyMeans(guest))
       case 'guest started':
         return guest !== undefined && this.#start(guest)
+      case 'guest started at another address':
+        return guest !== undefined && this.#startAtAnotherAddress(guest)
       case 'start sticks':
       case 'start crashes':
         return guest !== undefined && this.#startBadly(guest, forMs, kind === 'start crashes')
@@ -138,6 +141,12 @@ export class GuestOwner {
     )
     await site.sleep(GUEST_START_MS)
     return site.atThisMoment(() => guest.running)
+  }
+
+  async #startAtAnotherAddress(guest: Guest): Promise<boolean> {
+    if (!(await this.#watchFor(() => !guest.running, 2 * MINUTE_MS))) return this.#start(guest)
+    const addresses = SPARE_ADDRESSES.filter((address) => !guest.addresses.includes(address)).slice(0, 1)
+    return this.#act({ kind: 'guest-addresses', guest: guest.name, addresses }) && this.#start(guest)
   }
 
   /** The guest shows no sign of life for `forMs`. Then it crashes, or its owner gets it through its boot. */

@@ -21,6 +21,8 @@ export type GuestEvent = {
   readonly needs?: readonly Need[]
   /** Whether it is neither a failure nor the owner's stop or reboot. */
   readonly isHarmless?: true
+  /** Whether the table of pairs leaves it out, so that only the longer stories draw it. */
+  readonly isUnpaired?: true
 }
 
 export type Need =
@@ -28,6 +30,7 @@ export type Need =
   | 'application'
   | 'several applications'
   | 'name server'
+  | 'no name server'
   | 'running'
   | 'serving'
   | 'live application'
@@ -134,6 +137,23 @@ export const EVENTS = {
   },
   'dns-dies': { steps: [at(0, 'dns dies')], endsAt: 12, deadUntil: 11, needs: [...LIVE, 'name server'] },
   'dns-update': { steps: [at(0, 'dns is away', 4)], endsAt: 4, deadUntil: 4, needs: [...LIVE, 'name server'] },
+
+  // Only in the longer stories
+  'console-again': {
+    steps: [at(0, 'console opened', 8), at(9, 'console opened', 12)],
+    endsAt: 21,
+    needs: ['running'],
+    isHarmless: true,
+    isUnpaired: true,
+  },
+  'new-address': {
+    steps: [at(0, 'guest stopped'), at(7, 'guest started at another address')],
+    endsAt: 7,
+    stoppedUntil: 7,
+    needs: [...STOP.needs, 'no name server'],
+    mayRevive: true,
+    isUnpaired: true,
+  },
 } as const satisfies Record<string, GuestEvent>
 
 export type EventName = keyof typeof EVENTS
@@ -164,6 +184,7 @@ export function isPossible(
     application: subject !== 'bare-vm',
     'several applications': subject === 'pihole' || subject === 'docker-vm',
     'name server': subject === 'pihole',
+    'no name server': subject !== 'pihole',
     running: isRunning,
     serving: isRunning && !lasts(({ downUntil }) => downUntil, sinceRevival),
     'live application': !lasts(({ deadUntil }) => deadUntil),
@@ -182,6 +203,8 @@ export const isOnlyInHousehold = (name: EventName) =>
   eventOf(name).needs?.some((need) => need === 'several applications' || need === 'name server') === true
 
 export const isHarmless = (name: EventName) => eventOf(name).isHarmless === true
+
+export const isPaired = (name: EventName) => eventOf(name).isUnpaired !== true
 
 /** An event is followed within a minute of its beginning or its end, or about ten minutes after either. */
 export function listGaps(name: EventName): number[] {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { drawStory } from '../story.ts'
-import { EVENT_NAMES, isOnlyInHousehold, listGaps } from './events.ts'
+import { EVENT_NAMES, isOnlyInHousehold, isPaired, listGaps } from './events.ts'
 import { drawGuestStory, FIRST_GUEST_SEED, FIRST_HOUSEHOLD_SEED, listPairs } from './stories.ts'
 
 const pairs = listPairs()
@@ -29,7 +29,7 @@ test('a pair is left out where it is impossible or harmless', () => {
 
 test('every event comes first and second, unless it needs an earlier failure or has to lie in the past', () => {
   const listMissing = (position) =>
-    COMMON_EVENTS.filter((name) => !pairs.some(({ events }) => events[position] === name))
+    COMMON_EVENTS.filter(isPaired).filter((name) => !pairs.some(({ events }) => events[position] === name))
   expect([listMissing(0), listMissing(1)]).toEqual([['acknowledge', 'remedy'], ['console-forgotten']])
 })
 

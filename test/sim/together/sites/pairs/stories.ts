@@ -6,6 +6,7 @@ import {
   type EventName,
   isHarmless,
   isOnlyInHousehold,
+  isPaired,
   isPossible,
   listGaps,
   type Occurrence,
@@ -54,11 +55,14 @@ export function listPairs(): GuestStory[] {
       names.map((name, index) => ({ name, minute: index * TRIPLE_GAP_MINUTES })),
     ),
   )
+  const names = EVENT_NAMES.filter(isPaired)
   const pairs = (Object.keys(SUBJECT_WEIGHTS) as Subject[]).flatMap((subject) =>
-    EVENT_NAMES.filter((name) => isPossible({ subject }, [], { name, minute: 0 })).flatMap((name) => {
-      const alone = isHarmless(name) ? [] : [false, true].map((is) => buildStory(subject, is, [{ name, minute: 0 }]))
-      return [...alone, ...EVENT_NAMES.flatMap((second) => listStoriesOfPair(subject, name, second))]
-    }),
+    names
+      .filter((name) => isPossible({ subject }, [], { name, minute: 0 }))
+      .flatMap((name) => {
+        const alone = isHarmless(name) ? [] : [false, true].map((is) => buildStory(subject, is, [{ name, minute: 0 }]))
+        return [...alone, ...names.flatMap((second) => listStoriesOfPair(subject, name, second))]
+      }),
   )
   return [...pairs, ...triples]
 }
