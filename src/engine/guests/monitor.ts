@@ -16,6 +16,7 @@ import {
   recordGuestBoot,
   recordQemuEvent,
 } from '../../core/guests/resets.ts'
+import type { VmSample } from '../../core/state/features/guests.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { GuestOrderPreview, OrderGate } from '../../ports/guest-orders.ts'
 import type { OrderResponse } from '../../ports/updates.ts'
@@ -304,11 +305,23 @@ export class GuestMonitor {
     }
     this.#unreadableNodes.delete(node)
     const samples = new Map(outcome.value.map((sample) => [sample.vmid, sample]))
+    const listedAt = this.deps.clock.now()
     for (const guest of guests) {
       const sample = samples.get(guest.vmid)
-      if (sample !== undefined) this.guestStates.applySample(guest, sample)
+      if (sample !== undefined) this.guestStates.applySample(guest, await this.#confirmSample(guest, sample, listedAt))
     }
     return guests.filter(({ vmid }) => samples.has(vmid))
+  }
+
+  /**
+   * One frozen QEMU process makes healthy VMs look the same in the list, so such a VM is asked alone. Without a reply its
+   * row stands. That can lead to a report, but to no action, whose final check needs the reply.
+   */
+  async #confirmSample(guest: GuestModel, row: VmSample, listedAt: Instant): Promise<VmSample> {
+    const { vms, clock, intervalMs } = this.deps
+    if (row.state !== 'unresponsive' || elapsedMs(listedAt, clock.now()) > intervalMs) return row
+    const reply = await vms.sample(guest)
+    return reply.ok ? reply.value : row
   }
 
   async #checkGuest(guest: GuestModel): Promise<void> {

@@ -1,4 +1,4 @@
-import { GUEST_BOOT_MS, getGuestSystem } from '../../world/cluster/guest-system.ts'
+import { GUEST_BOOT_MS, getGuestSystem, isMonitorBlocked } from '../../world/cluster/guest-system.ts'
 import { fnvHash } from '../../world/cluster/journal.ts'
 import { simulateByteCounter } from '../../world/cluster/load.ts'
 import { memoryHeldBytes, memoryUsedInsideBytes } from '../../world/cluster/memory.ts'
@@ -82,6 +82,7 @@ function tagsField(guest: Guest) {
 export const listNodeGuests = (type: 'qemu' | 'lxc'): RouteHandler => {
   return (call) => {
     const { world, cluster, node } = call
+    const lastBlockedTurn = findLastBlockedTurn(call)
     return cluster.guests.flatMap((guest) => {
       const view = buildGuestView(world, node, guest)
       if (
@@ -92,11 +93,24 @@ export const listNodeGuests = (type: 'qemu' | 'lxc'): RouteHandler => {
       ) {
         return []
       }
-      return [
-        { ...guestStatusFields(call, view), ...(call.parameters.full === '1' ? qemuMonitorFields(call, view) : {}) },
-      ]
+      const row = guestStatusFields(call, view)
+      if (call.parameters.full !== '1') return [row]
+      const hasTimedOut = drawMonitorTurn(call, guest) <= lastBlockedTurn
+      return [{ ...row, ...qemuMonitorFields(call, view, hasTimedOut) }]
     })
   }
+}
+
+/** For each list, Proxmox connects to the monitors in another order. The lab's order depends only on the time. */
+const drawMonitorTurn = ({ world }: ApiCall, { id }: Guest) => fnvHash(`${id} ${world.nowMs}`)
+
+/**
+ * While Proxmox waits for a frozen process to accept its connection, all those that it has opened before time out
+ * (`queue_execute` in PVE/QMPClient.pm).
+ */
+function findLastBlockedTurn(call: ApiCall): number {
+  const blocked = call.cluster.guests.filter((guest) => guest.node === call.node.name && isMonitorBlocked(guest))
+  return Math.max(...blocked.map((guest) => drawMonitorTurn(call, guest)))
 }
 
 function guestStatusFields(call: ApiCall, view: GuestView): Record<string, unknown> {
@@ -143,7 +157,7 @@ export const guestStatusHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
     const ha = service === undefined ? { managed: 0 } : { managed: 1, state: service.state }
     const row = { ...guestStatusFields(call, view), ha }
     if (type === 'lxc') return row
-    return { ...row, ...(guest.agent ? { agent: 1 } : {}), ...qemuMonitorFields(call, view) }
+    return { ...row, ...(guest.agent ? { agent: 1 } : {}), ...qemuMonitorFields(call, view, isMonitorBlocked(guest)) }
   }
 }
 
@@ -151,9 +165,10 @@ export const guestStatusHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
  * Returns the status fields that Proxmox reads from the QEMU monitor (`vmstatus` in PVE/QemuServer.pm). If QEMU does
  * not respond, `qmpstatus` has the same value as `status`.
  */
-function qemuMonitorFields({ world }: ApiCall, { guest, status }: GuestView) {
+function qemuMonitorFields({ world }: ApiCall, { guest, status }: GuestView, hasTimedOut: boolean) {
   const { haltReason, frozen, bootedMs, lacksBalloon } = getGuestSystem(guest)
-  if (status !== 'running' || haltReason === 'blocked') return { qmpstatus: status }
+  if (status !== 'running') return { qmpstatus: status }
+  if (hasTimedOut) return { qmpstatus: status, diskread: undefined, diskwrite: undefined }
   const freeBytes = guest.memoryBytes - memoryUsedInsideBytes(guest)
   const totalBytes = guest.memoryBytes
   const ballooninfo = {
