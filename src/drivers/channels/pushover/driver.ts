@@ -30,7 +30,9 @@ export const schema = z.strictObject({
     ),
   repeatEvery: duration(30_000, 10_800_000)
     .prefault('1m')
-    .describe('How often Pushover repeats an unacknowledged message.'),
+    .describe(
+      'How often Pushover repeats an unacknowledged message. It allows 50 repeats, so they are at least a fiftieth of `repeatFor` apart.',
+    ),
   repeatFor: duration(30_000, 10_800_000)
     .prefault('1h')
     .describe('How long Pushover keeps repeating an unacknowledged message.'),

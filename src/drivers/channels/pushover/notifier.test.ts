@@ -3,7 +3,11 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { expectFailure, FAULTS, neverAborted } from '../../../../test/support/drivers/channels/faults.ts'
 import { hostileMessage, missingAlertIndexes } from '../../../../test/support/drivers/channels/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../../../../test/support/drivers/channels/sample-message.ts'
-import { PushoverEmulator, type PushoverOptions } from '../../../../test/support/emulators/channels/pushover.ts'
+import {
+  computeRepeatSeconds,
+  PushoverEmulator,
+  type PushoverOptions,
+} from '../../../../test/support/emulators/channels/pushover.ts'
 import { InMemorySecret, Secret } from '../../../config/secret.ts'
 import { ChannelServer } from '../../../lab/servers/channels/channel-server.ts'
 import type { Message, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
@@ -153,11 +157,19 @@ describe('a message', () => {
     },
   )
 
-  it('a message that requires acknowledgement repeats as configured', async () => {
-    const { manners, send } = await lab({}, { repeatEvery: 30_000, repeatFor: 10_800_000 })
-    await send(rich(sampleMessage({ severity: 'emergency' })))
-    expect(manners.messages[0]).toMatchObject({ priority: '2', retry: '30', expire: '10800' })
-  })
+  it.each([
+    [30, 1500, '30'],
+    [60, 3600, '72'],
+    [30, 10_800, '216'],
+  ])(
+    'an emergency that should repeat every %i s lasts for %i s, with repeats %s s apart',
+    async (everyS, forS, retry) => {
+      const { manners, send } = await lab({}, { repeatEvery: everyS * 1000, repeatFor: forS * 1000 })
+      await send(rich(sampleMessage({ severity: 'emergency' })))
+      expect(manners.messages.map(computeRepeatSeconds)).toEqual([forS])
+      expect(manners.messages[0]).toMatchObject({ priority: '2', retry, expire: String(forS) })
+    },
+  )
 
   it('a Pushover message shows markup literally and links only to web pages', async () => {
     const { manners, send } = await lab()

@@ -21,6 +21,8 @@ import type { PushoverSettings } from './driver.ts'
 const SERVER_ERROR_DELAY_MS = 5_000
 /** How often to retry while the monthly quota is exhausted. The user may buy more messages before the month ends. */
 const QUOTA_WAIT_MS = HOUR_MS
+/** Pushover stops after this many repeats, whatever `expire` says, so they are spread out to last that long. */
+const MAX_REPEATS = 50
 
 /** Distinguishes receipts from request IDs. A receipt is the ID that Pushover returns for an emergency message. */
 const RECEIPT_PATTERN = /^[A-Za-z0-9]{30}$/
@@ -150,7 +152,7 @@ function buildFormFields(
   const { repeatEvery, repeatFor, device, sound } = settings
   const baseFields = { title, message: text, priority: String(priority) }
   const repeatFields = {
-    retry: String(Math.ceil(repeatEvery / 1000)),
+    retry: String(Math.ceil(Math.max(repeatEvery, repeatFor / MAX_REPEATS) / 1000)),
     expire: String(Math.ceil(repeatFor / 1000)),
     tags: cancellationTag(message),
   }

@@ -21,6 +21,7 @@ const SOUNDS =
     ' ',
   )
 const CANCEL_PATH_PATTERN = /^\/1\/receipts\/(?:cancel_by_tag\/([^/]+)|([A-Za-z0-9]{30})\/cancel)\.json$/
+const MAX_RETRIES = 50
 const MAX_CHARACTERS = { title: 250, message: 1024, url: 512, url_title: 100 }
 
 /**
@@ -117,6 +118,11 @@ export class PushoverEmulator implements ChannelEmulator {
       }),
     }
   }
+}
+
+/** Returns for how long an emergency message repeats. Pushover accepts an `expire` that its cap on retries cuts short. */
+export function computeRepeatSeconds({ retry, expire }: PushoverMessage): number {
+  return Math.min(Number(expire), Number(retry) * MAX_RETRIES)
 }
 
 function parseForm({ headers, text }: ChannelRequest): PushoverMessage {
