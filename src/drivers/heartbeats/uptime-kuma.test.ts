@@ -44,11 +44,22 @@ test('the Uptime Kuma message is truncated to fit in a URL', async () => {
 })
 
 test.each([404, 500, 200])('a paused or unknown monitor is reported as not found (status %i)', async (status) => {
-  manners.unknownTokenStatus = status
+  manners.errorStatus = status
   const sentence = `Uptime Kuma has no active Push monitor with this URL (${status}): check whether it is paused or deleted`
   expect(await (await kuma('/api/push/other')).send(HEALTHY, never)).toEqual({ ok: false, code: 'not-found', sentence })
   manners.monitors.set('tOkEn', { active: false, pushes })
   expect(await (await kuma()).send(HEALTHY, never)).toEqual({ ok: false, code: 'not-found', sentence })
+})
+
+test.each([404, 500])('an error of Uptime Kuma’s database does not blame the monitor (status %i)', async (status) => {
+  Object.assign(manners, { errorStatus: status, isDatabaseBusy: true })
+  const sentence = `Uptime Kuma could not record the heartbeat (${status}): check its database and its log`
+  expect(await (await kuma()).send(HEALTHY, never)).toEqual({ ok: false, code: 'server-error', sentence })
+})
+
+test('a 404 that is not from Uptime Kuma blames the URL, and not the monitor', async () => {
+  const sentence = 'the server returned HTTP 404: the URL was not found'
+  expect(await (await kuma('/other')).send(HEALTHY, never)).toEqual({ ok: false, code: 'not-found', sentence })
 })
 
 test('a response that is not from Uptime Kuma is a failure', async () => {

@@ -51,8 +51,8 @@ const MAX_MESSAGE_BYTES = 1_000
  * - `msg`: a human-readable description.
  * - `ping`: the duration of the previous request in milliseconds, which Kuma plots.
  *
- * Kuma responds with `{"ok":true}`. If the token is unknown or the monitor is paused, it responds with 404 and
- * `ok: false`.
+ * Kuma responds with `{"ok":true}`. It responds to every error with 404 and `ok: false`, and only `msg` tells an
+ * unknown token or a paused monitor from a failure of its database.
  */
 class UptimeKuma implements HeartbeatSender {
   readonly name: string
@@ -94,9 +94,14 @@ function classifyPushResponse(response: HttpResponse): HeartbeatOutcome {
   const { status, text } = response
   const body = parsePushResponse(text)
   // Depending on its version, Kuma sends this error with status 404, 500 or 200.
-  if (status === 404 || (body?.ok === false && /not found or not active/i.test(body.msg))) {
+  if (body?.ok === false && /not found or not active/i.test(body.msg)) {
     const sentence = `Uptime Kuma has no active Push monitor with this URL (${status}): check whether it is paused or deleted`
     return heartbeatFailure('not-found', sentence)
+  }
+  // The message is not quoted, because that of a database error may have the query with the token.
+  if (body?.ok === false && (status === 404 || status === 500)) {
+    const sentence = `Uptime Kuma could not record the heartbeat (${status}): check its database and its log`
+    return heartbeatFailure('server-error', sentence)
   }
   if (status < 200 || status >= 300) return outcomeFromStatus(response)
   if (body === undefined) {

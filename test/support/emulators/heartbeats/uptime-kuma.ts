@@ -27,15 +27,16 @@ export class UptimeKumaEmulator implements ChannelEmulator {
    * token.
    */
   readonly monitors = new Map<string, { active: boolean; readonly pushes: LabPush[] }>()
-  /** The HTTP status for an unknown token. It is normally 404, but some versions return 500. */
-  unknownTokenStatus = 404
+  /** The HTTP status of every error of a push. It is normally 404, but some versions return 500. */
+  errorStatus = 404
+  isDatabaseBusy = false
 
   reply({ path, query }: ChannelRequest): ChannelReply {
     const token = /^\/api\/push\/([^/]+)$/.exec(path)?.[1]
     if (token === undefined) return { status: 404, headers: { 'content-type': 'text/html' }, body: '<html></html>' }
+    if (this.isDatabaseBusy) return jsonReply(this.errorStatus, { ok: false, msg: 'SQLITE_BUSY: database is locked' })
     const monitor = this.monitors.get(token)
-    if (!monitor?.active)
-      return jsonReply(this.unknownTokenStatus, { ok: false, msg: 'Monitor not found or not active.' })
+    if (!monitor?.active) return jsonReply(this.errorStatus, { ok: false, msg: 'Monitor not found or not active.' })
     const ping = query.get('ping') || undefined
     const pingMs = ping === undefined ? undefined : Number(ping)
     if (pingMs !== undefined && !(pingMs >= 0 && pingMs <= MAX_PING_MS)) {
