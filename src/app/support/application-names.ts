@@ -10,8 +10,9 @@ import type { Application } from '../../core/state/features/applications.ts'
  */
 export function listStoredApplicationNames(state: unknown): string[] {
   const records = asRows(Object.values(asRow(asRow(state)?.guestApplications) ?? {})) ?? []
-  const names = records.flatMap(({ titleNames, applications }) => [
+  const names = records.flatMap(({ titleNames, formerTitleNames, applications }) => [
     ...Object.values(asRow(titleNames) ?? {}),
+    ...(Array.isArray(formerTitleNames) ? formerTitleNames : []),
     ...(asRows(applications) ?? []).flatMap((application) => listNames(application as Application)),
   ])
   return names.filter(isPrivateName)

@@ -198,6 +198,7 @@ applications: { guests: [{ vmid: 130, checks: [{ port: 3000, name: Family Diary 
 
 test.each<[string, object, object?]>([
   ['its page’s title', { current: { state: TITLED } }],
+  ['an earlier title', { current: { state: withApplication({ formerTitleNames: ['Family Diary'] }) } }],
   ['the owner’s choice', { current: { state: NAMED } }],
   ['the state of a stopped watchdog', { snapshot: TITLED }],
   ['a recorded decision', {}, { state: NAMED }],

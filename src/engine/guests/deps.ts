@@ -9,6 +9,7 @@ import type {
   ApplicationReply,
   ClusterApplicationPolicy,
   RestartAnnouncement,
+  StartPageTitle,
 } from '../../core/state/features/applications.ts'
 import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
 import type { GuestRecoveryPolicy } from '../../core/state/features/guests.ts'
@@ -67,8 +68,7 @@ export type ApplicationDeps = {
   /** Returns the inputs of the cluster's checks, once it has been evaluated. */
   readonly getCheckInputs?: () => ClusterInputs | undefined
   readonly probe: (targets: readonly ApplicationTarget[]) => Promise<ReadonlyMap<ApplicationTarget, ApplicationReply>>
-  /** Returns the title of the start page, which is empty if it has none, or undefined if the page could not be read. */
-  readonly readTitle: (target: ApplicationTarget) => Promise<string | undefined>
+  readonly readTitle: (target: ApplicationTarget) => Promise<StartPageTitle>
   readonly labAddresses?: ReadonlySet<string>
   /** Returns the addresses of nodes, power devices and the watchdog, and those of the guests in other clusters. */
   readonly listTakenAddresses: (model: ClusterModel) => Record<'reserved' | 'otherClusters', ReadonlySet<string>>

@@ -52,7 +52,7 @@ test('a 401 is the last request', async () => {
   const { url, paths } = await serve((_, response) =>
     response.writeHead(401, { location: '/a' }).end('<title>A</title>'),
   )
-  expect([await read(url), paths]).toEqual(['', ['/']])
+  expect([await read(url), paths]).toEqual([{ asksForPassword: true }, ['/']])
 })
 
 test('only the beginning of a page that never ends is read', async () => {

@@ -1,3 +1,4 @@
+import type { StartPageTitle } from '../../core/state/features/applications.ts'
 import { type HttpResponse, httpCall } from './call.ts'
 
 /** Titles lie in the first few kilobytes of a page. */
@@ -14,11 +15,8 @@ const ENTITIES: ReadonlyMap<string, string> = new Map(
 
 /** Start pages are read through this object, so that a simulation can replace its method. */
 export const startPages = {
-  /**
-   * Returns the title of the page at `url`, after the redirects that stay at its address and port. The title is empty if
-   * there is none, and undefined if the server has failed to send the page.
-   */
-  async readTitle(url: string, signal: AbortSignal): Promise<string | undefined> {
+  /** Returns the title of the page at `url`, after the redirects that stay at its address and port. */
+  async readTitle(url: string, signal: AbortSignal): Promise<StartPageTitle> {
     const endMs = performance.now() + TIMEOUT_MS
     let next: string | undefined = url
     for (let redirects = 0; next !== undefined && redirects <= MAX_REDIRECTS; redirects += 1) {
@@ -32,6 +30,7 @@ export const startPages = {
         signal,
       })
       if (!response.ok || response.status >= 500) return undefined
+      if (response.status === 401) return { asksForPassword: true }
       // Pi-hole names itself in a 403. The title of any other error is about that error.
       if (response.status < 300 || response.status === 403) return findTitle(response.text)
       next = findRedirect(next, response)

@@ -13,7 +13,7 @@ import type { ServiceChange, State } from '../../state/types.ts'
 import { listLearning } from './health.ts'
 import { listAsChosen } from './listing.ts'
 import { withName } from './names.ts'
-import { COMMON_APPLICATIONS, explainForbiddenPort, formatApplication, type PortCheck, toApplication } from './ports.ts'
+import { explainForbiddenPort, formatApplication, type PortCheck, toApplication } from './ports.ts'
 import { avoidsLogin } from './protocols.ts'
 
 // This file applies the choices that an operator makes on a guest's screen.
@@ -24,7 +24,7 @@ export type ApplicationChoice =
   | (PortCheck & { readonly do: 'add'; readonly name?: string })
   /** `watch` undoes `stop-watching`. So does `confirm`, which also lets the application ring. */
   | { readonly do: 'confirm' | 'unconfirm' | 'stop-watching' | 'watch' | 'delete'; readonly id: string }
-  /** Without a name, an application that was found gets its usual one back. */
+  /** Without a name, an application gets that of its title or its port back. */
   | { readonly do: 'rename'; readonly id: string; readonly name?: string }
   | { readonly do: 'mark-essential'; readonly id: string; readonly isEssential: boolean }
   | { readonly do: 'set-down-after'; readonly id: string; readonly downAfterMs?: number }
@@ -62,7 +62,7 @@ export function applyChoice(guest: GuestApplications, choice: ApplicationChoice)
     case 'stop-watching':
       return store(guest, { ...application, isIgnored: true }, 'stopped watching')
     case 'watch':
-      return watch(guest, application, 'resumed watching')
+      return store(guest, { ...application, isIgnored: false }, 'resumed watching')
     case 'set-down-after':
       return setDownAfter(guest, application, choice.downAfterMs)
     case 'mark-essential': {
@@ -76,18 +76,9 @@ export function applyChoice(guest: GuestApplications, choice: ApplicationChoice)
   }
 }
 
-/** Another application may be on the port of one that was not watched, so its title is read again. */
-function watch(guest: GuestApplications, application: Application, verb: string): ChoiceResult {
-  const { record } = guest
-  const staleTitlePorts = application.isIgnored
-    ? [...new Set(record.staleTitlePorts).add(application.port)]
-    : record.staleTitlePorts
-  return store({ ...guest, record: { ...record, staleTitlePorts } }, { ...application, isIgnored: false }, verb)
-}
-
 function confirm(guest: GuestApplications, application: Application): ChoiceResult {
   const changes = ringsIfWatched(application) ? {} : ({ choice: 'ring', avoidsLogin: undefined } as const)
-  return watch(guest, { ...application, ...changes }, 'turned on ringing for')
+  return store(guest, { ...application, ...changes, isIgnored: false }, 'turned on ringing for')
 }
 
 function setDownAfter(guest: GuestApplications, application: Application, downAfterMs?: number): ChoiceResult {
@@ -117,12 +108,8 @@ function undoConfirmation(guest: GuestApplications, application: Application): C
 
 function rename(guest: GuestApplications, application: Application, name: string | undefined): ChoiceResult {
   if (!isListed(guest, application)) return NOT_WATCHED
-  const usual = application.origin === 'added' ? undefined : COMMON_APPLICATIONS.find(({ id }) => id === application.id)
-  return store(
-    guest,
-    { ...application, name: name ?? usual?.name },
-    `renamed ${formatTitle(guest.record, application)} to`,
-  )
+  const renamed = { ...application, name }
+  return store(guest, renamed, `renamed ${formatTitle(guest.record, application)} to`)
 }
 
 /** Its outage ends with it, and so do its alert and a restart that was announced only for it. */
@@ -150,7 +137,7 @@ const formatTitle = (record: ApplicationRecord, application: Application) =>
 function forgetPort(record: ApplicationRecord, { id, port }: Application): Partial<ApplicationRecord> {
   const { [id]: _login, ...logins } = record.logins ?? {}
   const { [port]: _name, ...titleNames } = record.titleNames ?? {}
-  return { logins, titleNames }
+  return { logins, titleNames, lockedTitlePorts: record.lockedTitlePorts?.filter((each) => each !== port) }
 }
 
 const isListed = (guest: GuestApplications, { id }: Application) => listAsChosen(guest).some((each) => each.id === id)
@@ -206,10 +193,11 @@ export function followIdentity(
   if (record === undefined) return []
   const removal = { collection, key, value: undefined } as const
   const newKey = `${from.cluster}/${to?.guest}`
-  const { applications, mayRestart, chosenMs, restarts, logins, protocols, mutePorts, titleNames, history } = record
+  const { applications, mayRestart, chosenMs, restarts, logins, protocols, mutePorts, history } = record
+  const { titleNames, formerTitleNames, lockedTitlePorts } = record
   const hasOwnChoices = state.guestApplications[newKey]?.chosenMs !== undefined
   if (to === undefined || hasOwnChoices || (chosenMs ?? 0) >= movesRulesBeforeMs) return [removal]
-  const learned = { logins, protocols, mutePorts, titleNames, history }
+  const learned = { logins, protocols, mutePorts, titleNames, formerTitleNames, lockedTitlePorts, history }
   const value = { ...learned, applications, mayRestart, chosenMs, restarts, down: [] }
   return [removal, { collection, key: newKey, value }]
 }

@@ -7,7 +7,11 @@ test.each([
   ['Sign In - Miniflux', 'Miniflux'],
   ['Paperless-ngx sign in', 'Paperless-ngx'],
   ['Welcome to nginx!', 'nginx'],
-  ['Pi-hole pihole', 'Pi-hole pihole'],
+  ['Login: Wiki', 'Wiki'],
+  ['Wiki — Home', 'Wiki'],
+  ['Dashboard » Wiki', 'Wiki'],
+  ['3 unread - Reader', 'Reader'],
+  ['2FAuth', '2FAuth'],
   ['Dashboard | Uptime Kuma', 'Uptime Kuma'],
   ['Home · Mealie', 'Mealie'],
   ['\n    Node-RED\n  ', 'Node-RED'],
@@ -19,7 +23,22 @@ test.each([
 })
 
 test.each([
+  ['Pi-hole pihole', 'pihole', 'Pi-hole'],
+  ['Pi-hole pihole', 'PiHole.lan', 'Pi-hole'],
+  ['PBS - Proxmox Backup Server', 'PBS', 'Proxmox Backup Server'],
+  ['Uptime Kuma', 'kuma', 'Uptime Kuma'],
+  ['Technitium DNS Server', 'Technitium', 'Technitium DNS Server'],
+  ['Pi-hole Pi-hole', 'Pi-hole', 'Pi-hole'],
+  ['media netdata', 'media', 'netdata'],
+  ['Login - n8n', 'n8n', 'n8n'],
+  ['Gitea: Git with a cup of tea', 'Gitea', 'Gitea'],
+])('the title %j in the guest %s names %s', (title, guestName, name) => {
+  expect(findNameInTitle(title, guestName)).toBe(name)
+})
+
+test.each([
   '',
+  '\u3164',
   'Login',
   'Login Page',
   'Please sign in',

@@ -66,22 +66,30 @@ export const DNS_ID = getApplicationId({ protocol: 'dns', port: DNS_PORT, path: 
 
 export const COMMON_APPLICATIONS: readonly Application[] = [
   ...WEB_PORTS.map(
-    ([port, protocol, name, path = '/']): Application => ({
+    ([port, protocol, , path = '/']): Application => ({
       id: String(port),
       protocol,
       port,
       path,
-      name,
       origin: 'found',
       choice: 'undecided',
     }),
   ),
   {
-    ...toApplication({ protocol: 'dns', port: DNS_PORT, path: '/', name: 'DNS' }),
+    ...toApplication({ protocol: 'dns', port: DNS_PORT, path: '/' }),
     origin: 'found',
     choice: 'undecided',
   },
 ]
+
+const NAMES_BY_PORT = new Map(WEB_PORTS.map(([port, , name]) => [port, name]))
+/** Jellyfin and Emby share this port. Its name is a guess that would look odd on a check that the owner has written. */
+const SHARED_PORT = 8096
+
+export function findUsualName({ host, port, protocol, origin }: Application): string | undefined {
+  if (host !== undefined || (port === SHARED_PORT && origin !== 'found')) return undefined
+  return protocol === 'dns' ? 'DNS' : NAMES_BY_PORT.get(port)
+}
 
 /** A check at the guest's own address, as the owner writes it. */
 export type PortCheck = Omit<ApplicationEndpoint, 'host'>

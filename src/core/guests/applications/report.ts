@@ -13,6 +13,7 @@ import {
   measureFailingMs,
 } from './health.ts'
 import { listApplications } from './listing.ts'
+import { withName } from './names.ts'
 import { buildApplicationUrl, formatApplication } from './ports.ts'
 import { chooseProtocol, findShallowAnswer, isRedirectToDeadPort } from './protocols.ts'
 import { isUncured, mayRestart, type WatchedGuest } from './restart-evidence.ts'
@@ -23,7 +24,7 @@ export function buildApplicationReport(watched: WatchedGuest, lastingBlocker: Ho
   const { address, network, excuse, restartHold, restartWait } = observations
   const applications = [
     ...listApplications(watched).map((application) => toStatus(watched, application, getState(watched, application))),
-    ...listLearning(watched).map((application) => toStatus(watched, application, 'learning')),
+    ...listLearning(watched).map((application) => toStatus(watched, withName(record, application), 'learning')),
   ]
   return {
     applications: applications.sort((a, b) => a.port - b.port),

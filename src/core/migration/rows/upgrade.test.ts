@@ -37,6 +37,18 @@ test('a DNS check of 0.10.0 gets the protocol dns, and keeps its ID and the owne
   expect(rows.flatMap(({ applications }) => applications)).toContainEqual(expect.objectContaining(dns))
 })
 
+test.each([
+  [{ origin: 'found', name: 'Deluge' }, undefined],
+  [{ origin: 'confirmed', name: 'Deluge' }, undefined],
+  [{ origin: 'confirmed', name: 'Downloads' }, 'Downloads'],
+  [{ origin: 'added', name: 'Deluge' }, 'Deluge'],
+  [{ origin: 'found', name: 'Deluge', choice: 'ring' }, 'Deluge'],
+])('an application on port 8112 that was stored with %j has the owner’s name %s', (old, name) => {
+  const row = { applications: [{ id: '8112', protocol: 'http', port: 8112, ...old }], titleNames: { 3000: 'Gitea' } }
+  const { applications, titleNames } = upgrade('guestApplications', row)
+  expect([applications[0].name, titleNames]).toEqual([name, { 3000: 'Gitea' }])
+})
+
 test('the recorded evidence for the restart of a guest says which application is its DNS', () => {
   const applications = [{ isDown: true, isDns: true }, { isDown: false }]
   const upgraded = upgradeInput({ kind: 'noted', reset: { evidence: { applications } } })

@@ -37,6 +37,7 @@ export type ApplicationEndpoint = {
 export type Application = ApplicationEndpoint & {
   /** Unique within its guest, such as `8096`, `80/health`, `53/udp` or `photos.example.com:443`. */
   readonly id: string
+  /** Only the owner's name is stored. `withName` adds that of a title or a port. */
   readonly name?: string
   readonly origin: (typeof APPLICATION_ORIGINS)[number]
   /** Only `readChoice` says what follows from it. It is kept while the application is not watched. */
@@ -186,8 +187,10 @@ export type ApplicationRecord = {
   readonly protocols?: Readonly<Record<string, ApplicationProtocol>>
   /** The names in the titles of the start pages that have been read, by port. A name is empty if the page gave none. */
   readonly titleNames?: Readonly<Record<number, string>>
-  /** The ports that are watched again, and keep their names until their start pages have been read once more. */
-  readonly staleTitlePorts?: readonly number[]
+  /** The latest names that other titles have replaced. Old messages have them, so a support file has to hide them. */
+  readonly formerTitleNames?: readonly string[]
+  /** The ports whose start pages have asked for a password. Their probes may use a path that does not. */
+  readonly lockedTitlePorts?: readonly number[]
   /** The open ports that are not watched, and spoke neither HTTP nor TLS in their latest scans, by ID. */
   readonly mutePorts?: Readonly<Record<string, { readonly scans: number; readonly scannedAt: Instant }>>
   readonly absences?: readonly ApplicationAbsence[]
@@ -283,6 +286,15 @@ export type Instability = {
   readonly probes: readonly { readonly at: Instant; readonly hasFailed: boolean; readonly isTimeout?: boolean }[]
 }
 
+/** The title of a start page. It is empty if the page has none, and undefined if the page could not be read. */
+export type StartPageTitle = string | { readonly asksForPassword: true } | undefined
+
+export type TitleReading = {
+  readonly at: Instant
+  /** A name that differs from the stored one, and since when every reading has given it. */
+  readonly candidate?: { readonly name: string; readonly since: Instant }
+}
+
 /** What has been seen of one guest's applications. It is kept only in memory. */
 export type ApplicationObservations = {
   readonly health: Readonly<Record<string, ApplicationHealth | undefined>>
@@ -301,8 +313,8 @@ export type ApplicationObservations = {
   readonly activeStorages?: readonly string[]
   /** The periods that have not lasted long enough to be recorded, by ID. */
   readonly pendingPeriods?: Readonly<Record<string, ApplicationPeriod>>
-  /** When a start page last could not be read, by port. */
-  readonly titlesTriedAt?: Readonly<Record<number, Instant>>
+  /** The latest request for each start page, by port. */
+  readonly titleReadings?: Readonly<Record<number, TitleReading>>
   /** The latest reason not to restart it. */
   readonly restartHold?: Hold
   readonly restartWait?: RestartWait

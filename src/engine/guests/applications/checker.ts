@@ -12,7 +12,6 @@ import {
   updateRun,
 } from '../../../core/guests/applications/health.ts'
 import { followMutePorts } from '../../../core/guests/applications/mute-ports.ts'
-import { findNameInTitle } from '../../../core/guests/applications/names.ts'
 import {
   chooseProtocol,
   detectProtocol,
@@ -28,7 +27,7 @@ import {
 } from '../../../core/guests/applications/schedule.ts'
 import { chooseScope, listProbeTargets, type ProbeScope } from '../../../core/guests/applications/scope.ts'
 import { followStalls, isBackupLogDue, recordBackupReplies } from '../../../core/guests/applications/stalls.ts'
-import { listTitlesToRead } from '../../../core/guests/applications/titles.ts'
+import { listTitlesToRead, recordTitle } from '../../../core/guests/applications/titles.ts'
 import type { Application, ApplicationReply } from '../../../core/state/features/applications.ts'
 import { elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../../core/time.ts'
 import type { GuestMonitorDeps } from '../deps.ts'
@@ -131,13 +130,9 @@ export class ApplicationChecker {
 
   async #readTitle(guest: GuestModel, target: ApplicationTarget): Promise<void> {
     const title = await this.#deps.applications.readTitle(target)
-    const { record, observations, now } = this.#tracker.get(guest)
-    if (title === undefined)
-      return this.#tracker.observe(guest, { titlesTriedAt: { ...observations.titlesTriedAt, [target.port]: now } })
-    this.#tracker.update(guest, {
-      titleNames: { ...record.titleNames, [target.port]: findNameInTitle(title) ?? '' },
-      staleTitlePorts: record.staleTitlePorts?.filter((port) => port !== target.port),
-    })
+    const { observations, record } = recordTitle(this.#tracker.get(guest), target.port, title)
+    this.#tracker.observe(guest, observations)
+    this.#tracker.update(guest, record)
   }
 
   #listGuests({ model }: Surroundings): WatchedGuest[] {

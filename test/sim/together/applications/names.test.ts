@@ -4,6 +4,7 @@ import { buildApplicationList } from '../../../../src/http/page/application-rows
 import { buildPreview } from '../../../../src/http/page/preview.ts'
 import { listApplicationViews } from '../../../../src/http/views/applications.ts'
 import { startPages } from '../../../../src/io/http-client/start-page.ts'
+import { MINUTE } from '../../setup.ts'
 import { ADDRESS, ask, open } from './night.ts'
 
 const DNS = 53
@@ -16,24 +17,74 @@ const listTitles = ({ daemon, guest }) =>
     .applications.map(({ title }) => title)
 const listRequests = ({ site }) => site.titleRequests.filter((url) => url.includes(ADDRESS))
 
-test('the first scan names each application by its port or its title, which is read only once', async () => {
+test('the first scan names each application by its title, or else by its port', async () => {
   const applications = [
     GITEA,
     { port: 8080, title: 'Login' },
-    { port: 8096, title: 'Jellyfin' },
-    { port: 8123, title: 'My house' },
+    { port: 8096, title: 'Jellyfin minecraft' },
+    { port: 8112, title: 'File Browser' },
+    { port: 8123, title: 'Loading...' },
     { port: 9000, title: 'Secret', status: 401 },
   ]
   const night = await open({ discover: true }, { guest: { applications } })
   await night.wait(1)
-  const titles = ['Gitea (port 3000)', 'port 8080', 'Jellyfin (port 8096)', 'Home Assistant (port 8123)', 'port 9000']
+  const titles = [
+    'Gitea (port 3000)',
+    'port 8080',
+    'Jellyfin (port 8096)',
+    'File Browser (port 8112)',
+    'Home Assistant (port 8123)',
+    'port 9000',
+  ]
   expect(listTitles(night)).toEqual(titles)
   night.choose({ do: 'confirm', id: '9000' })
+  await night.wait(70)
+  expect(listRequests(night)).toEqual([3000, 8080, 8096, 8112, 8123].map((port) => `http://${ADDRESS}:${port}/`))
   night.site.watchdog.kill()
-  await night.wait(90)
+  await night.wait(5)
   expect(listTitles(night)).toEqual(titles)
-  expect(listRequests(night)).toEqual([3000, 8080, 8096].map((port) => `http://${ADDRESS}:${port}/`))
 })
+
+test('a name changes an hour after an outage, unless it is the owner’s', async () => {
+  const night = await open({ discover: true }, { guest: { applications: [GITEA, { port: 8112 }] } })
+  night.choose({ do: 'rename', id: '8112', name: 'Deluge' })
+  night.guest.applications = []
+  await night.wait(3)
+  night.guest.applications = [3000, 8112].map((port) => ({ port, title: 'Grafana' }))
+  await night.wait(60)
+  expect(listTitles(night)).toEqual(['Gitea (port 3000)', 'Deluge (port 8112)'])
+  await night.wait(10)
+  expect(listTitles(night)).toEqual(['Grafana (port 3000)', 'Deluge (port 8112)'])
+})
+
+test.each(['none', 'silence', 'ignore'])(
+  'an open alert with the order %s stays the same alert when its name changes, and causes no post',
+  async (order) => {
+    // The second check fails all the time, while the first lets the title of their port be read.
+    const checks = [{ port: 3000 }, { port: 3000, protocol: 'https', path: '/health' }]
+    const night = await open({ guests: [{ vmid: 103, checks }] }, { guest: { applications: [GITEA] } })
+    const listAlerts = () =>
+      night
+        .daemon()
+        .alerting.list({ limit: 99 })
+        .filter(({ labels }) => labels.application)
+    await night.wait(20, () => night.guestPosts().length > 0)
+    const [{ id, fingerprint }] = listAlerts()
+    if (order === 'silence')
+      night.daemon().alerting.silenceProblem(id, { forMs: 720 * MINUTE, by: 'anna', comment: '' })
+    if (order === 'ignore') expect(night.daemon().alerting.ignore(id, 'anna', '').ok).toBe(true)
+    await night.wait(1)
+    const [posts, [{ muted }]] = [night.guestPosts(), listAlerts()]
+    expect(muted?.by).toBe(order === 'none' ? undefined : 'silence')
+    night.guest.applications = [{ port: 3000, title: 'Forgejo' }]
+    night.site.watchdog.kill()
+    await night.wait(70)
+    expect(listTitles(night)).toEqual(['Forgejo (port 3000)', 'Forgejo (port 3000/health)'])
+    expect(listAlerts()).toMatchObject([{ id, fingerprint, status: 'firing' }])
+    expect(listAlerts()[0].muted).toEqual(muted)
+    expect(night.guestPosts()).toEqual(posts)
+  },
+)
 
 test('the owner’s name wins, and without it the title’s returns', async () => {
   const guests = [{ vmid: 103, checks: [{ port: 8080, name: 'Feeds' }] }]
@@ -74,9 +125,10 @@ test('an application that is watched again keeps its name until it is named anew
   const night = await open({ discover: true }, { guest: { applications: [GITEA] } })
   night.choose({ do: 'stop-watching', id: '3000' })
   night.guest.applications = [{ port: 3000, title: 'Grafana' }]
+  await night.wait(3)
   night.choose({ do: 'watch', id: '3000' })
   expect(listTitles(night)).toEqual(['Gitea (port 3000)'])
-  await night.wait(2)
+  await night.wait(70)
   expect(listTitles(night)).toEqual(['Grafana (port 3000)'])
 })
 
