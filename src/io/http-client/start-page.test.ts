@@ -22,6 +22,9 @@ async function serve(respond: RequestListener) {
 test.each([
   [200, '<head><TITLE data-i18n="a">Vaultwarden Web</TITLE>', 'Vaultwarden Web'],
   [200, '<title>Login &ndash; Tom &amp; Jerry&#39;s &#x41;&nope;</title>', "Login – Tom & Jerry's A&nope;"],
+  [200, '<title>K&uuml;che</title><title>Another</title>', 'Küche'],
+  [200, '<head><!-- <title>Old name</title> --><title>Wiki</title>', 'Wiki'],
+  [200, '<head><script>write("<body><title>Popup</title>")</script><title>Wiki</title>', 'Wiki'],
   [200, '<head></head><body><svg><title>An icon</title></svg>', ''],
   [200, '{"version":1}', ''],
   [403, '<title>Pi-hole</title>', 'Pi-hole'],
@@ -30,6 +33,23 @@ test.each([
 ])('a page with the status %i and the text %j has the title %j', async (status, page, title) => {
   const { url } = await serve((_, response) => response.writeHead(status).end(page))
   expect(await read(url)).toBe(title)
+})
+
+test.each([
+  ['its header', 'text/html; charset=gbk', Buffer.from('<title>\xcf\xb5\xcd\xb3</title>', 'latin1'), '系统'],
+  ['a meta element', 'text/html', Buffer.from('<title>Küche</title><meta charset=iso-8859-1>', 'latin1'), 'Küche'],
+  ['both', 'text/html; charset="UTF-8"', Buffer.from('<meta charset=iso-8859-1><title>Küche</title>'), 'Küche'],
+  ['a byte order mark', 'text/html; charset=gbk', Buffer.from('\ufeff<title>Küche</title>', 'utf16le'), 'Küche'],
+  ['an unknown label', 'text/html; charset=none', Buffer.from('<title>Küche</title>'), 'Küche'],
+  ['nothing', 'text/html', Buffer.from('<title>Küche</title>'), 'Küche'],
+])('the title of a page whose charset is declared by %s is decoded', async (_, type, page, title) => {
+  const { url } = await serve((_, response) => response.writeHead(200, { 'content-type': type }).end(page))
+  expect(await read(url)).toBe(title)
+})
+
+test('a long title is cut off', async () => {
+  const { url } = await serve((_, response) => response.end(`<title>${'x'.repeat(60_000)}</title>`))
+  expect(await read(url)).toBe('x'.repeat(500))
 })
 
 test.each([

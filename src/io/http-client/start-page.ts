@@ -6,12 +6,6 @@ const MAX_PAGE_BYTES = 64 * 1024
 /** The time for a page and its redirects together. */
 const TIMEOUT_MS = 5_000
 const MAX_REDIRECTS = 2
-const TITLE = /<title(?:\s[^<>]{0,200})?>([^<]{0,500})<\/title/i
-/** A picture in the page may have a title too. */
-const END_OF_HEAD = /<(?:body|svg)[\s>]/i
-const ENTITIES: ReadonlyMap<string, string> = new Map(
-  Object.entries({ amp: '&', apos: "'", nbsp: ' ', ndash: '–', middot: '·' }),
-)
 
 /** Start pages are read through this object, so that a simulation can replace its method. */
 export const startPages = {
@@ -20,6 +14,8 @@ export const startPages = {
     const endMs = performance.now() + TIMEOUT_MS
     let next: string | undefined = url
     for (let redirects = 0; next !== undefined && redirects <= MAX_REDIRECTS; redirects += 1) {
+      // The response's own text is always decoded as UTF-8.
+      const chunks: Buffer[] = []
       const response = await httpCall({
         url: next,
         headers: { 'user-agent': 'proxmox-watchdog', accept: 'text/html', 'accept-language': 'en' },
@@ -27,12 +23,13 @@ export const startPages = {
         timeoutMs: Math.max(1, endMs - performance.now()),
         maxResponseBytes: MAX_PAGE_BYTES,
         truncates: true,
+        onData: (chunk) => chunks.push(chunk),
         signal,
       })
       if (!response.ok || response.status >= 500) return undefined
       if (response.status === 401) return { asksForPassword: true }
       // Pi-hole names itself in a 403. The title of any other error is about that error.
-      if (response.status < 300 || response.status === 403) return findTitle(response.text)
+      if (response.status < 300 || response.status === 403) return parseTitle(chunks, response)
       next = findRedirect(next, response)
     }
     return ''
@@ -45,10 +42,8 @@ function findRedirect(from: string, { status, headers: { location } }: HttpRespo
   return staysThere ? to.href : undefined
 }
 
-function findTitle(page: string): string {
-  const [head = ''] = page.split(END_OF_HEAD, 1)
-  const [, title = ''] = TITLE.exec(head) ?? []
-  return title.replace(/&(#\d{1,5}|#x[\da-f]{1,5}|\w+);/gi, (entity, name: string) =>
-    name.startsWith('#') ? String.fromCodePoint(Number(`0${name.slice(1)}`)) : (ENTITIES.get(name) ?? entity),
-  )
+/** The parser is loaded only here, so that a daemon without applications does not pay for it. */
+async function parseTitle(chunks: readonly Buffer[], { headers }: HttpResponse): Promise<string> {
+  const { findTitle } = await import('./page-title.ts')
+  return findTitle(Buffer.concat(chunks).subarray(0, MAX_PAGE_BYTES), headers['content-type']?.toString())
 }
