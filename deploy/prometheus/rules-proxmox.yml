@@ -383,7 +383,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} keeps rebooting'
-          description: A guest has booted eight times within an hour. Check its task history in Proxmox, and the log of its last boot.
+          description: A guest has booted eight times within an hour, or five times within a day without a task. Check its task history in Proxmox, and the log of its last boot.
           runbook_url: docs/runbook.md#pveguestrebooting
       - alert: PveGuestFrozen
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestFrozen"})

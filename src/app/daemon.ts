@@ -205,6 +205,7 @@ export class RunningDaemon implements Daemon {
         watchMarks: this.archive,
         store: store.alerts,
         alerting: () => this.#alerts.path.status(),
+        isGuestMuted: (cluster, guestId) => this.#alerts.path.isGuestMuted(cluster, guestId),
         readCancelButtons: (incidentId) => this.#alerts.path.readCancelButtons(incidentId),
         flushAlerts: () => this.#alerts.path.flush(),
         ignoreRules: this.#ignoreRules,

@@ -377,6 +377,7 @@ const guestRowSchema = z.looseObject({
   lines: stringListSchema,
   resets: z.array(timestampSchema).readonly(),
   outageResets: z.number(),
+  rebootsMs: z.array(z.number()).readonly().optional(),
   run: z.looseObject({ answeredAt: stringListSchema.optional() }),
   signs: z.looseObject({ kinds: stringListSchema, atS: z.number(), resetCount: z.number() }).optional(),
 })

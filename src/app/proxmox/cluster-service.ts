@@ -261,6 +261,9 @@ export class ClusterService {
           findOutages: (id) => state().guestRecords[`${cluster}/${id}`]?.outages,
           findSignsS: (id) => state().guestRecords[`${cluster}/${id}`]?.signs?.atS,
           countBoots: (id) => this.#guests.getMonitor(cluster)?.outages.countBoots(id) ?? 0,
+          findRebootsMs: (id) => state().guestRecords[`${cluster}/${id}`]?.rebootsMs,
+          measureUptimeMs: (guest) => this.#guests.getMonitor(cluster)?.applications.get(guest).uptimeMs,
+          isMuted: (id) => this.#deps.isGuestMuted(cluster, id),
           wasReportedHung: (id, since) => this.#guests.getMonitor(cluster)?.wasReportedHung(id, since) === true,
           isHangSuspected: (id) => this.#guests.getMonitor(cluster)?.isHangSuspected(id) === true,
           findSignWait: (id, run, model) => {

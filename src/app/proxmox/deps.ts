@@ -41,6 +41,7 @@ export type ClusterServiceDeps = {
   /** The store for small persistent records. */
   readonly store: Pick<AlertStore, 'transact'>
   readonly alerting: () => AlertingStatus
+  readonly isGuestMuted: (cluster: string, guestId: string) => boolean
   readonly readCancelButtons: (incidentId: number) => CancelButtons
   readonly ignoreRules?: IgnoreRuleKeeper
   readonly dispatch: (input: Input) => void

@@ -1,7 +1,6 @@
 import { isManagedByHa, shouldRun } from '../cluster/guest-state.ts'
 import { MISSED_AFTER_S } from '../cluster/guest-stops.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
-import { findNodeBootMs } from '../cluster/node-times.ts'
 import type { GuestOutages } from '../state/features/guests.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
 import { type Instant, MINUTE_MS } from '../time.ts'
@@ -9,6 +8,7 @@ import { isMissedForApplication, listApplicationFailures } from './applications.
 import { findStanding, type Standing } from './condition.ts'
 import { listExcuses } from './excuses.ts'
 import { findGuestRelapse, listFailureStarts, REPEATED_FAILURE_COUNT } from './outages.ts'
+import { isOwnFault } from './own-faults.ts'
 import {
   type ApplicationFailure,
   EXCUSE_EFFECTS,
@@ -23,14 +23,13 @@ import {
 export { SUPERSEDED } from './applications.ts'
 export { START_MS } from './condition.ts'
 export { findExplainingTask } from './excuses.ts'
+export { isOwnBoot } from './own-faults.ts'
 export { isLetRing, readChoice, ringsIfWatched } from './ringing.ts'
 
 export type AssessedGuest = GuestAssessment & { readonly guest: GuestModel }
 
 /** By then, a stopped guest that should run has been reported. */
 const BRIEF_STOP_MS = 4 * MINUTE_MS
-/** A guest that boots this soon after its node has gone down with that node. */
-const NODE_BOOT_MS = 15 * MINUTE_MS
 
 const WORKING: GuestAssessment = { condition: 'working', isLeftOff: false, excuses: [], applications: [] }
 
@@ -55,7 +54,7 @@ export function assessGuest(guest: GuestModel, facts: GuestFacts): GuestAssessme
     report,
     applications,
   }
-  if (!hasFailed(guest, assessment, facts)) return assessment
+  if (!hasOwnFailure(guest, assessment, facts)) return assessment
   const nowMs = facts.now.wallMs
   const failureCount = listFailureStarts(outages, sinceMs ?? nowMs, nowMs, findGuestRelapse(applications)).length
   // The third failure rings even if a reset is about to cure it.
@@ -73,25 +72,26 @@ function findSinceMs(
   return currentMs.length === 0 ? undefined : Math.min(...currentMs, ...storedMs)
 }
 
-const isAtConsole = ({ excuses }: Excused) => excuses.some(({ code }) => code === 'console')
+function hasOwnFailure(guest: GuestModel, assessment: GuestAssessment, facts: GuestFacts): boolean {
+  const { condition, failedMs, excuses, applications } = assessment
+  if (isWaived(assessment) || assessment.isLeftOff) return false
+  if (condition !== 'working')
+    return hasFailed(guest, assessment, facts) && isOwnFault(guest, { atMs: failedMs, excuses }, facts)
+  // An answer ends a failure, unless it is part of a restart loop.
+  return applications
+    .filter(({ rings, application }) => rings && (!application.isAnswering || application.down?.isLooping))
+    .some((failure) => isOwnFault(guest, failure, facts))
+}
 
-/** Reports whether a guest has a failure of its own. Neither those of its node nor the owner's work at its console count. */
-function hasFailed(guest: GuestModel, assessment: GuestAssessment, { model, now }: GuestFacts): boolean {
-  const { condition, cause, stop, failedMs = now.wallMs, applications } = assessment
-  if (isWaived(assessment) || assessment.isLeftOff || isAtConsole(assessment)) return false
+function hasFailed(guest: GuestModel, assessment: GuestAssessment, { now }: GuestFacts): boolean {
+  const { condition, cause, stop, failedMs = now.wallMs } = assessment
   switch (condition) {
-    case 'working':
-      // An answer ends a failure, unless it is part of a restart loop.
-      return applications
-        .filter((failure) => failure.rings && !isAtConsole(failure))
-        .some(({ application }) => !application.isAnswering || application.down?.isLooping)
     case 'hung':
     case 'frozen':
       return cause === 'failure'
     case 'booting':
     case 'stuck':
-      if (cause !== 'failure') return false
-      return assessment.wait !== undefined && failedMs - findNodeBootMs(model, guest.node) > NODE_BOOT_MS
+      return cause === 'failure' && assessment.wait !== undefined
     case 'stopped': {
       const isMissed =
         cause === 'unexplained' && isExpectedToRun(guest, assessment) && explainDelay(assessment) === undefined

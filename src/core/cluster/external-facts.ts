@@ -94,8 +94,13 @@ export type ExternalFacts = {
   /** Reports whether a VM has stopped responding so recently that its hang cannot be reported yet. */
   readonly isHangSuspected?: (guestId: string) => boolean
   readonly findOutages?: (guestId: string) => GuestOutages | undefined
-  /** Counts a guest's boots within the last hour, as far as this process has seen them. */
+  /** Counts a guest's own boots within the last hour, as far as this process has seen them. */
   readonly countBoots?: (guestId: string) => number
+  /** Returns the stored times of a guest's latest own boots that no task has caused. */
+  readonly findRebootsMs?: (guestId: string) => readonly number[] | undefined
+  /** Returns the time since a guest last booted, which a VM can do within its process. */
+  readonly measureUptimeMs?: (guest: GuestModel) => number | undefined
+  readonly isMuted?: (guestId: string) => boolean
   /** Returns the signs of life that a guest owes since its last failure. */
   readonly findSignWait?: (guestId: string, run: GuestRun | undefined, model: ClusterModel) => SignWait | undefined
   /** Returns when a guest's signs of life were last confirmed, as at the end of a wait. That is on its node's clock. */

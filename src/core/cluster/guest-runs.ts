@@ -9,6 +9,7 @@ import {
   isLoss,
   SAME_EVENT_S,
   type StopEvidence,
+  wasStoppedForPower,
 } from './guest-stops.ts'
 import { findPowerTask, isStopForBackup, listBulkStops, type PowerTask } from './guest-tasks.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
@@ -32,6 +33,8 @@ export type GuestRun = Pick<GuestModel, 'name' | 'onboot' | 'hostPaths'> &
     readonly failedS?: number
     /** The time of its last start after a stop that was reported, but was no failure, on its node's clock. */
     readonly broughtBackS?: number
+    /** When it was last found running again after a boot of its node, a move or a power failure, on its node's clock. */
+    readonly returnedS?: number
     /** The most memory that it has recently held or, if it stopped by itself, what it held last. */
     readonly heldBytes?: number
     /** While it is stopped, the VMIDs of the guests that ran on its node at the end of its last run. */
@@ -127,12 +130,20 @@ function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: St
     failedS,
     broughtBackS:
       (failedS === run.failedS ? findReportedStopEndS(guest, run, evidence) : undefined) ?? run.broughtBackS,
+    returnedS: hasReturned(guest, run, evidence) ? getNodeTimes(model, node).nowS : run.returnedS,
     backupStopS: isStartUnexplained ? run.backupStopS : undefined,
     stoppedMs: undefined,
     seenS,
     task: task?.kind === 'start' ? undefined : task,
     stop: hasIoError || isPausedByPerson ? explainStop(guest, { ...run, task }, evidence) : undefined,
   }
+}
+
+/** Reports whether a running guest has just come back from something that happened to its node, and not to itself. */
+function hasReturned(guest: GuestModel, run: GuestRun, evidence: StopEvidence): boolean {
+  const { bootedS = 0 } = getNodeTimes(evidence.model, guest.node)
+  const isFirstRunOfBoot = run.seenS !== undefined && Math.max(run.seenS, run.returnedS ?? 0) < bootedS
+  return isFirstRunOfBoot || run.node !== guest.node || wasStoppedForPower(guest, run, evidence)
 }
 
 /** A failure can be found in several updates, each of which dates it a little differently. */

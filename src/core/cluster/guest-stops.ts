@@ -126,14 +126,13 @@ export function explainStop(guest: GuestModel, history: GuestHistory, evidence: 
  * run. Proxmox and HA can start a guest before it is ever seen stopped. The time without a node or without power is left out.
  */
 export function findFailureS(guest: GuestModel, history: GuestHistory, evidence: StopEvidence): number | undefined {
-  const { model, state, oomKills } = evidence
-  const { stop, seenS, stoppedMs, backupStopS } = history
+  const { model, oomKills } = evidence
+  const { stop, seenS, backupStopS } = history
   // The restart for a dead application has its own deadline, and a paused VM does not boot.
   if (seenS === undefined || stop?.cause === 'restart' || stop?.isKeptOff || guest.frozen !== undefined)
     return undefined
   const { nowS, bootedS = 0 } = getNodeTimes(model, guest.node)
-  const progress = activePowerOutage(state)?.guests[`${model.cluster}/${guest.id}`]
-  if (stop?.cause === 'power-failure' || (stoppedMs !== undefined && progress?.stopAskedAt !== undefined)) return nowS
+  if (wasStoppedForPower(guest, history, evidence)) return nowS
   if (isLoss(stop)) return Math.max(stop.atS, bootedS)
   if (stop?.cause === 'person' || stop?.cause === 'update') return undefined
   // The owner must not get an all-clear for a boot that sticks, nor miss the failure because a task had kept it quiet.
@@ -153,6 +152,13 @@ export function findFailureS(guest: GuestModel, history: GuestHistory, evidence:
   if (kill === undefined || guest.row.uptimeS > STATUS_EXPIRY_S) return undefined
   const killedS = toNodeTimeS(model, guest.node, kill.at)
   return nowS - guest.row.uptimeS > killedS - SAME_EVENT_S && killedS > seenS - STATUS_EXPIRY_S ? killedS : undefined
+}
+
+export function wasStoppedForPower({ id }: GuestModel, history: GuestHistory, { state, model }: StopEvidence): boolean {
+  const progress = activePowerOutage(state)?.guests[`${model.cluster}/${id}`]
+  return (
+    history.stop?.cause === 'power-failure' || (history.stoppedMs !== undefined && progress?.stopAskedAt !== undefined)
+  )
 }
 
 /** Returns the present time if a running guest has just come out of a stop that is owed an all-clear. */

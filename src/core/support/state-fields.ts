@@ -474,7 +474,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     by: AUTHOR,
   },
   guestRecords: {
-    ...keep('resets', 'outageResets', 'resetOrderedAt'),
+    ...keep('resets', 'outageResets', 'resetOrderedAt', 'rebootsMs'),
     counts: keep('watchdog', 'probable', 'recovery'),
     last: keep('at', 'seenBy', 'unlogged'),
     signs: {

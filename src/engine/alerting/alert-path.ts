@@ -395,6 +395,10 @@ export class AlertPath implements Alerting {
     return result.ok ? result.value : []
   }
 
+  isGuestMuted(cluster: string, guestId: string): boolean {
+    return this.#muting.isGuestMuted(cluster, guestId, this.#transactions.nowMs())
+  }
+
   createSilence(request: SilenceRequest): AlertingResponse & { readonly id?: number } {
     return unwrapCommandResult(this.#transactions.run((tx) => executeSilence(tx, request)))
   }

@@ -1,8 +1,7 @@
 import { MAX_ALERTS } from '../../api/alerts.ts'
 import { buildSilenceMatchers, type GuestDetails, type MuteAction, type SilenceRow } from '../../api/page.ts'
 import { buildMuteMatcher, findMutedGuest } from '../../core/alerts/routing/guest-mute.ts'
-import { matchesAll } from '../../core/alerts/routing/matchers.ts'
-import { describeMatchingAlerts, isIgnoreRule, parseSilences } from '../../core/alerts/routing/muting.ts'
+import { describeMatchingAlerts, listGuestMutes, parseSilences } from '../../core/alerts/routing/muting.ts'
 import { nameSilence } from '../../core/alerts/routing/silence-names.ts'
 import { FEATURES } from '../../core/audit/access/features.ts'
 import { isManagedByHa } from '../../core/cluster/guest-state.ts'
@@ -20,13 +19,10 @@ import type { PreviewDetails } from './preview-order.ts'
 type Subject = { readonly model: ClusterModel; readonly guest: GuestModel }
 
 export function describeMuting({ alerting }: Daemon, { model: { cluster }, guest }: Subject): GuestDetails['muting'] {
-  const silences = parseSilences(alerting?.silences().filter((silence) => !isIgnoreRule(silence)) ?? [])
-    .filter(({ matchers }) => matchers.some(({ label }) => label === 'guest'))
-    .filter(({ matchers }) => matchers.every(({ label }) => label === 'guest' || label === 'cluster'))
-    .filter(({ matchers }) => matchesAll(matchers, { cluster, guest: guest.id }))
+  const silences = listGuestMutes(parseSilences(alerting?.silences() ?? []), cluster, guest.id)
   return {
     matchers: [...buildSilenceMatchers({ cluster }), buildMuteMatcher(guest)],
-    silenceIds: silences.map(({ silence }) => silence.id),
+    silenceIds: silences.map(({ id }) => id),
   }
 }
 

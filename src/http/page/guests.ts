@@ -1,6 +1,6 @@
 import type { GuestAction, GuestDetails, GuestList, TimelineRow } from '../../api/page.ts'
 import { formatUsage, getUsedMemoryBytes } from '../../api/text/format.ts'
-import type { GuestModel } from '../../core/cluster/model-types.ts'
+import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Task } from '../../core/cluster/types.ts'
 import { formatCount, formatDurationText, formatGuestName, stripFinalPeriod } from '../../core/format.ts'
 import { predictComeback } from '../../core/guests/comeback.ts'
@@ -49,7 +49,7 @@ export async function loadGuestDetails(daemon: Daemon, id: string): Promise<Gues
     muting: describeMuting(daemon, found),
     applications: createApplicationRowBuilder(daemon, found.model)(found.guest),
     comeback: predictComeback(daemon.state(), getCheckContext(found.model), found.guest),
-    facts: listGuestFacts(found.guest),
+    facts: listGuestFacts(found.guest, found.model),
     events: events.sort((a, b) => Date.parse(b.at) - Date.parse(a.at)).slice(0, MAX_SHOWN_EVENTS),
   }
 }
@@ -70,13 +70,14 @@ export function toTimelineRow({ at, severity, sentence, facts }: StoredEvent): T
   return { at: toIsoTimestamp(at.wallMs), tone, sentence, basis: facts?.basis }
 }
 
-function listGuestFacts(guest: GuestModel): GuestDetails['facts'] {
+function listGuestFacts(guest: GuestModel, model: ClusterModel): GuestDetails['facts'] {
   const { type, running, row, onboot, backedUp, needs = [] } = guest
+  const uptimeMs = getCheckContext(model).evidence.measureUptimeMs?.(guest) ?? row.uptimeS * 1000
   const yesOrNo = (value: boolean | undefined) => mapDefined(value, (yes) => (yes ? 'yes' : 'no'))
   const facts = {
     Type: type === 'qemu' ? 'virtual machine' : 'container',
     'QEMU state': guest.frozen,
-    Uptime: running ? formatDurationText(Math.floor(row.uptimeS / 60) * 60_000) : undefined,
+    Uptime: running ? formatDurationText(Math.floor(uptimeMs / 60_000) * 60_000) : undefined,
     CPU: row.cpus > 0 ? formatCount(row.cpus, 'core') : undefined,
     Memory: row.memoryMaxBytes > 0 ? formatUsage(running ? getUsedMemoryBytes(row) : 0, row.memoryMaxBytes) : undefined,
     Disk: row.diskBytes > 0 ? formatUsage(row.diskBytes, row.diskMaxBytes) : undefined,

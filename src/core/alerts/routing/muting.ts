@@ -157,6 +157,15 @@ function getSilenceLabels(alert: Parameters<typeof getMatchLabels>[0]): Labels {
   return alertname.startsWith('Pbs') && vmid !== undefined ? { guest: vmid, ...labels } : labels
 }
 
+/** Lists the silences that cover all alerts about a guest, whose ID has the form `lxc/105`. */
+export function listGuestMutes(silences: readonly ParsedSilence[], cluster: string, guest: string): Silence[] {
+  return silences
+    .filter(({ silence, matchers }) => !isIgnoreRule(silence) && matchers.some(({ label }) => label === 'guest'))
+    .filter(({ matchers }) => matchers.every(({ label }) => label === 'guest' || label === 'cluster'))
+    .filter(({ matchers }) => matchesAll(matchers, { cluster, guest }))
+    .map(({ silence }) => silence)
+}
+
 /**
  * Returns the active silence that matches an alert. If several match, it returns the one that ends last. Ignore rules
  * rank lowest, so that a silence can still let an update pass an ignored alert.

@@ -34,6 +34,7 @@ export type Surroundings = {
   readonly facts: ExternalFacts
   readonly toHoldTarget: (guest: GuestModel) => HoldTarget
   readonly assess: (guest: GuestModel) => GuestAssessment
+  readonly isOwnBoot: (guest: GuestModel, bootMs: number) => boolean
 }
 
 /** Returns the reason why a guest's applications are not expected to answer now. */

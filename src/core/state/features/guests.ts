@@ -120,10 +120,12 @@ export function measurePausesS({ sinceS, pausedS, countedFromS = sinceS }: SignW
 /** When each of a guest's own failures of the last day began, oldest first. `isOpen` is set until the last one has ended. */
 export type GuestOutages = { readonly startsMs: readonly number[]; readonly isOpen?: true }
 
-/** The stored record of a VM. That of a container uses only `signs` and `outages`. */
+/** The stored record of a VM. That of a container uses only `signs`, `outages` and `rebootsMs`. */
 export type GuestRecord = {
   readonly signs?: LifeSigns
   readonly outages?: GuestOutages
+  /** When the guest's latest own boots without a task took place, oldest first. */
+  readonly rebootsMs?: readonly number[]
   readonly counts: Readonly<Record<ResetCause, number>>
   /**
    * The last time that the VM's watchdog fired, and the sources that reported it. `unlogged` is the number of detected

@@ -6,6 +6,7 @@ import {
   inhibitionSourceKeys,
   inhibitionTargetKeys,
   isSilenceActive,
+  listGuestMutes,
   type ParsedSilence,
   parseSilences,
 } from '../../../core/alerts/routing/muting.ts'
@@ -88,6 +89,10 @@ export class MuteTracker {
     this.#problemSilences = silences.filter((silence): silence is ProblemSilence => silence.problem !== undefined)
     this.#silenceIds = new Set(silences.filter(({ endsMs }) => endsMs > nowMs).map(({ id }) => id))
     return [...previousIds].some((id) => !this.#silenceIds.has(id))
+  }
+
+  isGuestMuted(cluster: string, guestId: string, nowMs: number): boolean {
+    return listGuestMutes(this.#silences, cluster, guestId).some((silence) => isSilenceActive(silence, nowMs))
   }
 
   listProblemSilences(nowMs: number): readonly ProblemSilence[] {

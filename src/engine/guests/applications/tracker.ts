@@ -1,4 +1,4 @@
-import { assessGuest } from '../../../core/assessment/assess.ts'
+import { assessGuest, isOwnBoot } from '../../../core/assessment/assess.ts'
 import { createClusterContext } from '../../../core/checks/frame/context.ts'
 import { listConfirmableIds } from '../../../core/checks/guests/application-results.ts'
 import type { ApplicationFacts } from '../../../core/cluster/external-facts.ts'
@@ -159,6 +159,7 @@ export class ApplicationTracker implements ApplicationFacts {
       facts,
       toHoldTarget: (guest) => toHoldTarget(guest, model),
       assess: (guest) => assessGuest(guest, context),
+      isOwnBoot: (guest, bootMs) => isOwnBoot(guest, bootMs, context),
     }
   }
 
