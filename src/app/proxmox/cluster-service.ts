@@ -18,6 +18,7 @@ import { describeBlackout } from '../../core/power/blackout.ts'
 import { getPresence, isNodeDead, type Presence } from '../../core/power/presence/presence.ts'
 import { isShutdownUrgent } from '../../core/power/urgent-shutdown.ts'
 import { findClockStep } from '../../core/queries/clock-step.ts'
+import { findFreezeMs } from '../../core/queries/guest-reports.ts'
 import { wasTimerTestRunning } from '../../core/queries/hardware-timer.ts'
 import { findPowerPlanImpact, isHaLockLossExpected, isMerelyLeased } from '../../core/queries/plan-impact.ts'
 import { extractSharedCut, type RebootWindow } from '../../core/reboots/event-evidence.ts'
@@ -258,6 +259,7 @@ export class ClusterService {
               .flatMap(({ providers }) => providers.flatMap(({ host }) => host ?? [])),
           isNodeDead: (node, model) => isNodeDead(state(), model, node),
           findHang: (id) => findHang(state().alerts, `${cluster}/${id}`),
+          findFreezeMs: (id) => findFreezeMs(state(), `${cluster}/${id}`),
           findOutages: (id) => state().guestRecords[`${cluster}/${id}`]?.outages,
           findSignsS: (id) => state().guestRecords[`${cluster}/${id}`]?.signs?.atS,
           countBoots: (id) => this.#guests.getMonitor(cluster)?.outages.countBoots(id) ?? 0,

@@ -4,7 +4,8 @@ import { findNodeBootMs } from '../cluster/node-times.ts'
 import type { ApplicationReport, ApplicationStatus } from '../state/features/applications.ts'
 import { addMs, MINUTE_MS } from '../time.ts'
 import type { Standing } from './condition.ts'
-import { findConsoleExcuse, findStartExcuse, keepCurrent } from './excuses.ts'
+import { findConsoleExcuse } from './console.ts'
+import { findStartExcuse, keepCurrent } from './excuses.ts'
 import { isLetRing, readChoice } from './ringing.ts'
 import type { ApplicationFailure, Excuse, GuestFacts } from './types.ts'
 
@@ -56,7 +57,7 @@ export function listApplicationFailures(
       findRestartExcuse(guest, report, application, facts),
       findImminentRestartExcuse(report, sinceMs),
       probeExcuse,
-      ...(rings ? listOwnersWork(guest, report, sinceMs, application, facts) : []),
+      ...(rings ? listOwnersWork(guest, standing, report, sinceMs, application, facts) : []),
       guestExcuse && SUPERSEDED,
       application.isAnswering ? ANSWERING : undefined,
       choice === 'warn' ? ONLY_WARNS : undefined,
@@ -66,19 +67,18 @@ export function listApplicationFailures(
   })
 }
 
-/** A start is the owner's attempt at a cure if it came after the failure. A restart has its own time, until it has helped. */
+/** A start is the owner's attempt at a cure if it came after the failure. A restart has its own time. */
 function listOwnersWork(
   guest: GuestModel,
+  standing: Standing,
   { restart }: ApplicationReport,
   sinceMs: number,
   { relapse }: ApplicationStatus,
   facts: GuestFacts,
 ): (Excuse | undefined)[] {
-  const failedMs = relapse?.sinceMs ?? sinceMs
-  const atConsole = findConsoleExcuse(guest, sinceMs, failedMs, facts)
-  if (restart !== undefined) return failedMs > restart.announcedMs ? [atConsole] : []
+  const atConsole = findConsoleExcuse(guest, standing, relapse?.isLasting ? relapse.sinceMs : sinceMs, facts)
   const start = findStartExcuse(guest, facts)
-  return [atConsole, (start.sinceMs ?? 0) > sinceMs ? start : undefined]
+  return [atConsole, restart === undefined && (start.sinceMs ?? 0) > sinceMs ? start : undefined]
 }
 
 /** A guest and its applications fail as one, and the guest has alerts of its own. */

@@ -9,8 +9,10 @@ import { followOutages, listFailureStarts } from './outages.ts'
 const agoS = (minutes: number) => NOW_S - minutes * 60
 const agoMs = (minutes: number) => NOW.wallMs - minutes * MINUTE_MS
 const openConsole = (minutes: number) => task('vncproxy', 'pve1', '100', { startS: agoS(minutes) })
-const start = (minutes: number) =>
-  task('qmstart', 'pve1', '100', { startS: agoS(minutes), endS: agoS(minutes), status: 'OK' })
+const closedConsole = (opened: number, closed: number) => ({ ...openConsole(opened), endS: agoS(closed), status: 'OK' })
+const WATCHDOG = 'watchdog@pve!main'
+const start = (minutes: number, by = 'root@pam') =>
+  task('qmstart', 'pve1', '100', { startS: agoS(minutes), endS: agoS(minutes), status: 'OK', by })
 const hungFor = (minutes: number, hang?: string) => ({ findHang: () => ({ outageMs: agoMs(minutes), hang }) })
 const awaitedFor = (minutes: number) => ({ findSignWait: () => ({ sinceS: agoS(minutes), kinds: ['agent'] }) })
 const stoppedBy = (stop: object) => ({
@@ -20,7 +22,7 @@ const stoppedBy = (stop: object) => ({
 function assess(row = {}, evidence = {}, tasks = []) {
   const model = buildClusterModel(buildClusterViews({ guests: [guest(100, 'pve1', row)], tasks }), NOW)
   const subject = { ...model.guests[0], ...buildGuestConfig({ onboot: true }), ...{ name: 'web', lock: row.lock } }
-  return assessGuest(subject, createClusterContext(model, { evidence }))
+  return assessGuest(subject, createClusterContext({ ...model, authId: WATCHDOG }, { evidence }))
 }
 
 const STOPPED = { status: 'stopped' }
@@ -48,16 +50,33 @@ describe('a ring', () => {
   test.each([
     ['waits for a console that was opened shortly before a hang', 'console', hungFor(10), [openConsole(65)]],
     ['does not wait for a forgotten console', undefined, hungFor(10), [openConsole(75)]],
-    ['does not wait for a console that was opened after the hang', undefined, hungFor(10), [openConsole(5)]],
+    ['waits for a console that was opened after the hang', 'console', hungFor(10), [openConsole(5)]],
     ['waits for a console for only half an hour', undefined, hungFor(31), [openConsole(35)]],
     ['waits for a console that was opened in a boot', 'console', awaitedFor(29), [openConsole(25), start(29)]],
-    ['does not wait for one that was opened late in a boot', undefined, awaitedFor(29), [openConsole(10), start(29)]],
+    ['waits for half an hour from the owner’s start', 'console', awaitedFor(40), [openConsole(10), start(29)]],
+    ['does not count that from a repair', undefined, awaitedFor(40), [openConsole(10), start(29, WATCHDOG)]],
+    ['waits for a console that has just been closed', 'console', hungFor(10), [closedConsole(9, 1.9)]],
+    ['does not wait for it after two minutes', undefined, hungFor(10), [closedConsole(9, 2.1)]],
+    ['waits for the last of several consoles', 'console', hungFor(10), [openConsole(4), closedConsole(9, 5)]],
+    ['does not count a forgotten one among them', undefined, hungFor(10), [closedConsole(9, 5), openConsole(75)]],
     ['waits for the 15 minutes of a start', 'start', hungFor(10, 'in-boot'), [start(14)]],
     ['does not wait longer than that', undefined, hungFor(10, 'in-boot'), [start(16)]],
     ['waits for a reset that is about to come', 'reset', hungFor(14, 'awaits-reset'), []],
     ['does not wait for a late reset', undefined, hungFor(16, 'awaits-reset'), []],
   ])('%s', (_, code, evidence, tasks) => {
     expect(findExcuse(assess({}, evidence, tasks), 'quiets')?.code).toBe(code)
+  })
+
+  const frozenFor = (minutes: number) => ({ findFreezeMs: () => agoMs(minutes) })
+  test.each([
+    ['unknown', 'console', awaitedFor(29)],
+    ['unknown', undefined, awaitedFor(31)],
+    ['internal-error', 'console', frozenFor(29)],
+    ['internal-error', undefined, frozenFor(31)],
+    ['internal-error', undefined, { ...hungFor(31), ...frozenFor(5) }],
+    ['stopped', undefined, stoppedBy({ cause: 'unknown' })],
+  ])('for a guest that is %s behind a console has the excuse %s (%#)', (status, code, evidence) => {
+    expect(findExcuse(assess({ status }, evidence, [openConsole(20)]), 'quiets')?.code).toBe(code)
   })
 
   test('does not wait for the reset that follows a third failure', () => {

@@ -4,19 +4,15 @@ import { isLoss } from '../cluster/guest-stops.ts'
 import { findLastStart } from '../cluster/guest-tasks.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { findNodeBootMs, toWallMs } from '../cluster/node-times.ts'
-import { CONSOLE_TASKS, findGuestTask, isRunning, isTaskForGuest } from '../cluster/tasks.ts'
+import { CONSOLE_TASKS, findGuestTask, isRunning } from '../cluster/tasks.ts'
 import type { Task } from '../cluster/types.ts'
-import { HOUR_MS, MINUTE_MS } from '../time.ts'
+import { MINUTE_MS } from '../time.ts'
 import { isFaultState, isStranded, START_MS, type Standing } from './condition.ts'
+import { findConsoleExcuse } from './console.ts'
 import type { Excuse, GuestFacts } from './types.ts'
 
 // This file lists what excuses a guest that does not work.
 
-/** A console that was opened earlier than this before a failure has probably been forgotten. */
-const RECENT_CONSOLE_MS = HOUR_MS
-const CONSOLE_MS = 30 * MINUTE_MS
-/** A failure that is first seen this soon after a start has begun with it. */
-const FIRST_PROBE_MS = 3 * MINUTE_MS
 const RESET_MS = 15 * MINUTE_MS
 
 const TRANSITIONAL_HA_STATES = new Set(['migrate', 'relocate', 'recovery', 'fence', 'request_stop'])
@@ -26,7 +22,9 @@ export function listExcuses(guest: GuestModel, standing: Standing, sinceMs: numb
   const tag: Excuse | undefined = isSilenced(guest)
     ? { code: 'tag', sentence: 'The guest has the tag no-alert or maintenance.' }
     : undefined
-  const excuses = [tag, ...listConditionExcuses(guest, standing, sinceMs, facts)]
+  // Each application of a working guest has its own time.
+  const atConsole = standing.condition === 'working' ? undefined : findConsoleExcuse(guest, standing, sinceMs, facts)
+  const excuses = [tag, atConsole, ...listConditionExcuses(guest, standing, sinceMs, facts)]
   return keepCurrent(excuses, facts)
 }
 
@@ -48,10 +46,7 @@ function listConditionExcuses(guest: GuestModel, standing: Standing, sinceMs: nu
     case 'frozen':
       return [findFreezeExcuse(guest, facts)]
     case 'hung':
-      return [findConsoleExcuse(guest, sinceMs, failedMs, facts), findHangExcuse(guest, failedMs, facts)]
-    case 'booting':
-    case 'stuck':
-      return [findConsoleExcuse(guest, sinceMs, failedMs, facts)]
+      return [findHangExcuse(guest, failedMs, facts)]
     default:
       return []
   }
@@ -136,27 +131,4 @@ function findStartMs(guest: GuestModel, { model }: GuestFacts): number {
 export function findStartExcuse(guest: GuestModel, facts: GuestFacts): Excuse {
   const sinceMs = Math.max(findStartMs(guest, facts), findNodeBootMs(facts.model, guest.node))
   return { code: 'start', sentence: 'The guest has just been started.', sinceMs, untilMs: sinceMs + START_MS }
-}
-
-/** The owner may be at work if they had opened the console before the failure, or have opened it during the boot. */
-export function findConsoleExcuse(
-  guest: GuestModel,
-  sinceMs: number,
-  failedMs: number,
-  facts: GuestFacts,
-): Excuse | undefined {
-  if (guest.task === undefined) return undefined
-  const { model } = facts
-  const startMs = findStartMs(guest, facts)
-  const isBeforeFailure = (atMs: number) => atMs <= failedMs && sinceMs - atMs < RECENT_CONSOLE_MS
-  // A start task ends a moment after its console can be opened.
-  const isInBoot = (atMs: number) =>
-    startMs >= sinceMs - FIRST_PROBE_MS && atMs > startMs - MINUTE_MS && atMs < startMs + START_MS
-  const openedMs = model.tasks
-    .filter((task) => CONSOLE_TASKS.has(task.type) && isRunning(task) && isTaskForGuest(task, guest.vmid))
-    .map((task) => toWallMs(model, task.node, task.startS))
-    .find((atMs) => isBeforeFailure(atMs) || isInBoot(atMs))
-  if (openedMs === undefined) return undefined
-  const sentence = 'Its console is open, so someone may be working on it.'
-  return { code: 'console', sentence, sinceMs: openedMs, untilMs: Math.max(sinceMs, startMs) + CONSOLE_MS }
 }

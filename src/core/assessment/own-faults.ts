@@ -2,7 +2,7 @@ import { isSilenced } from '../cluster/guest-state.ts'
 import { SAME_EVENT_S } from '../cluster/guest-stops.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
 import { toWallMs } from '../cluster/node-times.ts'
-import { findConsoleExcuse } from './excuses.ts'
+import { findConsoleExcuse } from './console.ts'
 import type { Excused, GuestFacts } from './types.ts'
 
 // This file says which failures and boots are a guest's own. Only those are counted.
@@ -21,7 +21,7 @@ export function isOwnFault(guest: GuestModel, { atMs, excuses }: Fault, facts: G
 }
 
 export function isOwnBoot(guest: GuestModel, atMs: number, facts: GuestFacts): boolean {
-  const atConsole = findConsoleExcuse(guest, atMs, atMs, facts)
+  const atConsole = findConsoleExcuse(guest, { condition: 'booting' }, atMs, facts)
   return isOwnFault(guest, { atMs, excuses: atConsole === undefined ? [] : [atConsole] }, facts)
 }
 

@@ -89,6 +89,8 @@ export type ExternalFacts = {
   readonly isNodeDead?: (node: string, model: ClusterModel) => boolean
   /** Returns the facts of a VM's `ProxmoxGuestHung`, if that is raised. */
   readonly findHang?: (guestId: string) => AlertFacts | undefined
+  /** Returns since when `PveGuestFrozen` has been pending or firing for a VM. Proxmox does not date a freeze. */
+  readonly findFreezeMs?: (guestId: string) => number | undefined
   /** Reports whether `ProxmoxGuestHung` has been firing for a VM, or its wait for a sign of life has ended, since `since`. */
   readonly wasReportedHung?: (guestId: string, since: Instant) => boolean
   /** Reports whether a VM has stopped responding so recently that its hang cannot be reported yet. */

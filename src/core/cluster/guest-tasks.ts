@@ -1,7 +1,7 @@
 import { memoizeByIdentity } from '../state/memoize.ts'
 import { isManagedByHa } from './guest-state.ts'
-import type { GuestModel } from './model-types.ts'
-import { getTaskBootS, isRunning, isTaskForGuest, isTaskSuccessful } from './tasks.ts'
+import type { ClusterModel, GuestModel } from './model-types.ts'
+import { getAuthId, getTaskBootS, isRunning, isTaskForGuest, isTaskSuccessful } from './tasks.ts'
 import type { Task } from './types.ts'
 
 /** A task that has started a guest, or that somebody began in order to have it stopped. */
@@ -63,6 +63,12 @@ export function findLastStart(guest: GuestModel, tasks: readonly Task[]): Task |
     task.type === 'qmreset' ||
     (isManagedByHa(guest) ? task.type === 'hastart' : isStartTask(task))
   return tasks.find((task) => isTaskForGuest(task, guest.vmid) && isAskedFor(task) && isTaskSuccessful(task))
+}
+
+/** Like `findLastStart`, but leaves out the watchdog's own starts, restarts and resets. */
+export function findOwnersStart(guest: GuestModel, { tasks, authId }: ClusterModel): Task | undefined {
+  const others = tasks.filter((task) => getAuthId(task) !== authId)
+  return findLastStart(guest, others)
 }
 
 /** Reports whether a stop task was that of a running backup in stop mode, which will start the guest again. */

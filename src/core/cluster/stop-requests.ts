@@ -3,7 +3,7 @@ import { isManagedByHa } from './guest-state.ts'
 import { findPowerTask, isStartTask, listBackupsAt, type PowerTask } from './guest-tasks.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
 import { getNodeTimes } from './node-times.ts'
-import { isTaskForGuest } from './tasks.ts'
+import { getAuthId, isTaskForGuest } from './tasks.ts'
 import type { Task } from './types.ts'
 
 // This file finds who has asked for a guest's stop, even if the watchdog has asked for it too.
@@ -59,9 +59,6 @@ function mayBeForBackup(guest: GuestModel, { user, startS, endS }: PowerTask, mo
   const readS = getNodeTimes(model, guest.node).nowS - guest.ageMs / 1000
   return guest.lock !== undefined || endS !== undefined || readS < startS + SAME_MOMENT_S
 }
-
-/** Only the UPID has the name of a token. */
-const getAuthId = ({ upid }: Task) => upid.split(':')[7] ?? ''
 
 function findOrigin(task: Task | undefined, { authId }: ClusterModel): StopRequest['origin'] {
   const id = task && getAuthId(task)

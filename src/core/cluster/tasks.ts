@@ -51,6 +51,9 @@ export function getTaskBootS({ upid, startS }: Task): number {
   return startS - Number.parseInt(upid.split(':')[3] ?? '', 16) / 100
 }
 
+/** Only the UPID has the name of a token. */
+export const getAuthId = ({ upid }: Task) => upid.split(':')[7] ?? ''
+
 export const CONSOLE_TASKS: ReadonlySet<string> = new Set(['vncproxy', 'spiceproxy'])
 
 /** The tasks that start, stop or move many guests (PVE/API2/Nodes.pm and PVE/API2/Cluster/BulkAction/Guest.pm). */

@@ -131,6 +131,7 @@ function findStake(
 function rewordGuestAlert(site: ProblemContext | undefined, alert: ProblemAlert): ProblemAlert {
   const { name, labels, guestState, isBooting, guestTitle = labels.guest ?? '' } = alert
   if (name === 'ProxmoxGuestHung' || name === 'PveGuestStuck') return withConsole(alert)
+  if (name === 'PveGuestFrozen' && guestState !== 'intended') return withConsole(alert)
   if (name === 'PveGuestDown' && alert.stoppedAgainMs !== undefined)
     return describeLatestStop({ ...alert, summary: `${guestTitle} is down again` }, site)
   if (name === 'PveGuestDown' && isBooting)
@@ -148,7 +149,7 @@ function rewordGuestAlert(site: ProblemContext | undefined, alert: ProblemAlert)
   }
 }
 
-/** Says why the message about a VM that shows no sign of life makes no sound. */
+/** Says why the message about a VM that is hung, stuck or frozen makes no sound. */
 function withConsole(alert: ProblemAlert): ProblemAlert {
   const { quiet, text } = alert
   return quiet?.code === 'console' ? { ...alert, text: addRemark(text, quiet.sentence) } : alert

@@ -60,12 +60,12 @@ const OPEN_RULES = [
   ...RING_RULES,
   // A repair is under way, or the owner has caused this on purpose.
   { name: 'being-handled', when: (facts) => !facts.isOwnerNeeded, level: silent },
-  // An update at the console often takes an application away. Its ring follows if it stays away.
-  { name: 'owner-at-console', when: (facts) => facts.isOwnerAtConsole && !facts.hasGroundToRing, level: silent },
   { name: 'may-be-asleep', when: (facts) => facts.mayBeAsleep && !facts.hasGroundToRing, level: silent },
   { name: 'only-info', when: (facts) => facts.severity === 'info', level: silent },
   // The owner has to hear of a restart in time to cancel it.
   { name: 'restart-announced', when: (facts) => facts.isRestartAnnounced && !facts.hasGroundToRing, level: sound },
+  // An update at the console often takes an application away. Its ring follows if it stays away.
+  { name: 'owner-at-console', when: (facts) => facts.isOwnerAtConsole && !facts.hasGroundToRing, level: silent },
   // The owner is needed, but only for a warning, or for a lost protection such as a smart plug that is away.
   { name: 'can-wait', when: (facts) => !facts.hasGroundToRing, level: sound },
   // Every ground has rung before.

@@ -146,7 +146,7 @@ deepTest('a dead application whose guest the owner shuts down has not recovered'
 })
 
 test.each([
-  ['is closed', 12, 13],
+  ['is closed', 12, 15],
   ['stays open', 540, 31],
 ])('the ring for an application waits for its console, which %s', async (_, openMinutes, ringMinute) => {
   const { site, wait, act, levels } = await open(WATCHED)
@@ -192,12 +192,25 @@ deepTest('a console that has been open for more than an hour holds no ring', asy
   expect(levels()).toEqual(['CRITICAL'])
 })
 
-test('a console that is opened after the failure holds no ring', async () => {
+test('a console that is opened after the failure holds the ring, and so does the next one', async () => {
   const { site, wait, act, levels } = await open(WATCHED)
   act('application-die')
   await wait(3)
+  startTask(site, 'vncproxy', '103', 5 * MINUTE)
+  await wait(6)
   startTask(site, 'vncproxy', '103')
-  await wait(5)
+  await wait(19)
+  expect(levels()).toEqual(['WARNING'])
+  await wait(4)
+  expect(levels()).toEqual(['WARNING', 'CRITICAL'])
+})
+
+test('a console that is opened after the ring causes no post, and neither does its end', async () => {
+  const { site, wait, act, levels } = await open(WATCHED)
+  act('application-die')
+  await wait(8)
+  startTask(site, 'vncproxy', '103', 5 * MINUTE)
+  await wait(10)
   expect(levels()).toEqual(['CRITICAL'])
 })
 

@@ -169,10 +169,12 @@ deepTest('the ring for a second application gives its own reason against a resta
   expect(laterPosts()).toEqual([expect.stringMatching(/CRITICAL.*not being restarted.*responded with 503/s)])
 })
 
-const openConsole = ({ site }) =>
-  site.atThisMoment(() =>
-    addTask(site.world, site.cluster, { node: 'pve1', type: 'vncproxy', id: '103', forMs: Infinity }),
-  )
+/** A console that was opened within the last hour would hold the ring too. */
+const forgetConsole = ({ site }) =>
+  site.atThisMoment(() => {
+    const task = addTask(site.world, site.cluster, { node: 'pve1', type: 'vncproxy', id: '103', forMs: Infinity })
+    task.startMs -= 90 * MINUTE
+  })
 
 test.each([
   ['responded with 503', ({ act }) => act('application-die', { how: 503 })],
@@ -182,8 +184,7 @@ test.each([
   ['no-recover', ({ act }) => act('guest-tags', { tags: ['no-recover'] })],
   ['others need it', ({ act }) => act('guest-tags', { tags: ['provides-storage.media'] })],
   ['could not be confirmed', ({ act }) => act('guest-addresses', { addresses: [] })],
-  // A console that was open before the failure would hold the ring too.
-  ['vncproxy task', (night) => night.site.time.after(3 * MINUTE, () => openConsole(night))],
+  ['vncproxy task', forgetConsole],
   [
     'paused',
     ({ site }) => site.ask('pause', (daemon) => daemon.order({ order: 'pause', target: '*', by: 'anna', reason: '' })),

@@ -1,4 +1,5 @@
 import { MINUTE_MS } from '../site.ts'
+import { CONSOLE_MS } from './guest-deadlines.ts'
 
 // This file describes the history of a guest in one night, and answers the questions that the promises ask about it.
 
@@ -47,6 +48,13 @@ export const overlapsAny = (periods: readonly Period[], { fromMs, toMs }: Period
 export const findPhase = ({ phases }: GuestHistory, atMs: number) => phases.findLast(({ fromMs }) => fromMs <= atMs)
 
 export const listWorkingPhases = ({ phases }: GuestHistory) => phases.filter(({ condition }) => condition === 'works')
+
+/** Lists the times in which the owner counts as being at the console of a guest that has failed at `failedMs`. */
+export function listConsoleTimes(consoles: readonly Period[], failedMs: number): Period[] {
+  return consoles
+    .filter(({ fromMs }) => failedMs - fromMs < CONSOLE_MS['before the failure'])
+    .map(({ fromMs, toMs }) => ({ fromMs, toMs: toMs + CONSOLE_MS['after its end'] }))
+}
 
 export function listOutages({ phases }: GuestHistory): GuestOutage[] {
   const groups: Phase[][] = []

@@ -5,7 +5,16 @@ import type { Guest } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import { isBackupStorageUp } from './backups.ts'
 import type { Chronicle } from './chronicle.ts'
-import type { Condition, FurtherDeath, GuestHistory, Period, Phase, Start } from './guest-history.ts'
+import {
+  type Condition,
+  contains,
+  type FurtherDeath,
+  type GuestHistory,
+  listConsoleTimes,
+  type Period,
+  type Phase,
+  type Start,
+} from './guest-history.ts'
 import { isStartedBy } from './guest-rules.ts'
 
 /** A guest stops or boots this soon after the request that causes it, and a press is carried out this soon. */
@@ -104,20 +113,24 @@ export class GuestLog {
     return this.#site.cluster.tasks.some((task) => task.type === 'vzdump' && task.node === node && !task.endMs)
   }
 
-  hasOpenConsole(guest: Guest): boolean {
-    return this.#listConsoles(guest).some(({ endMs }) => endMs === undefined)
+  /** Reports whether a guest that has failed at `failedMs` is now behind a console. */
+  isBehindConsole(guest: Guest, failedMs: number): boolean {
+    const times = guest.running ? listConsoleTimes(this.#listConsoles(guest), failedMs) : []
+    return times.some((each) => contains(each, this.#site.time.nowMs))
   }
 
   historyOf(guest: Guest): GuestHistory {
-    const { nowMs } = this.#site.time
     const { phases, starts, furtherDeaths, mutes, backups, acknowledgements } = this.#entryOf(guest)
-    const consoles = this.#listConsoles(guest).map(({ startMs, endMs = nowMs }) => ({ fromMs: startMs, toMs: endMs }))
+    const consoles = this.#listConsoles(guest)
     const { name, vmid } = guest
     return { name, vmid, phases, starts, furtherDeaths, mutes, backups, acknowledgements, consoles }
   }
 
-  #listConsoles({ vmid }: Guest) {
-    return this.#site.cluster.tasks.filter(({ type, id }) => type === 'vncproxy' && id === `${vmid}`)
+  #listConsoles({ vmid }: Guest): Period[] {
+    const { cluster, time } = this.#site
+    return cluster.tasks
+      .filter(({ type, id }) => type === 'vncproxy' && id === `${vmid}`)
+      .map(({ startMs, endMs = time.nowMs }) => ({ fromMs: startMs, toMs: endMs }))
   }
 
   #entryOf(guest: Guest): Entry {

@@ -302,7 +302,8 @@ export class MessageRules {
   /** A console or the owner's start delays the ring about a guest's fault, and so may delay its post. */
   #mayRingLater(guest: Guest, subject: string): boolean {
     const { guests } = this.#chronicle
-    const isAtConsole = guests.hasOpenConsole(guest)
+    const failedMs = this.#site.time.nowMs - (this.#faults.get(subject)?.visibleMs ?? 0)
+    const isAtConsole = guests.isBehindConsole(guest, failedMs)
     const startEndsMs = guests.ownerStartedAtMs(guest) + OWNERS_START_MS[isAtConsole ? 'at the console' : 'usual']
     return this.#site.time.nowMs < startEndsMs || (isAtConsole && this.#isYoungerThan(CONSOLE_DEADLINE_MS, subject))
   }

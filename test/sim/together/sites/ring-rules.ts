@@ -8,6 +8,7 @@ import type { Chronicle } from './chronicle.ts'
 import type { Report } from './findings.ts'
 import { APPLICATION_DEADLINE_MS, CONSOLE_DEADLINE_MS, OWNERS_START_MS, SLOW_START_MS } from './guest-deadlines.ts'
 import { CHANNELS, canSend, isWaived } from './message-rules.ts'
+import { IN_FLIGHT_MS } from './promises/record.ts'
 import { LAG_MS } from './statement-rules.ts'
 import { type SiteSpec, traitsOf } from './traits.ts'
 import { countsGuests, word } from './wording.ts'
@@ -105,7 +106,7 @@ export class RingRules {
   #followGuest(guest: Guest, outage: Outage, usualDeadlineMs: number): void {
     const { nowMs } = this.#site.time
     const { guests } = this.#chronicle
-    const isAtConsole = guests.hasOpenConsole(guest)
+    const isAtConsole = guests.isBehindConsole(guest, outage.sinceMs)
     const deadlineMs = isAtConsole ? CONSOLE_DEADLINE_MS : usualDeadlineMs
     // The manual lets the wait for an application begin again after a backup, so that time does not count.
     if (guests.isInBackup(guest)) return leaveTimeToRing(outage, deadlineMs)
@@ -114,7 +115,7 @@ export class RingRules {
 
     const startEndsMs = guests.ownerStartedAtMs(guest) + OWNERS_START_MS[isAtConsole ? 'at the console' : 'usual']
     if (nowMs < startEndsMs) leaveTimeToRing(outage, deadlineMs)
-    if (isAtConsole) outage.graceEndsMs = Math.max(outage.graceEndsMs, nowMs + LAG_MS)
+    if (isAtConsole) outage.graceEndsMs = Math.max(outage.graceEndsMs, nowMs + IN_FLIGHT_MS)
     this.#awaitRing(guest, outage, deadlineMs, !isAtConsole && nowMs < outage.graceEndsMs)
   }
 

@@ -22,10 +22,7 @@ test.each([
   },
   {
     fault: 'a closed console still holds a ring',
-    edits: [
-      ...edit('assessment/excuses.ts', ' && isRunning(task) && ', ' && '),
-      ...edit('assessment/excuses.ts', '  if (guest.task === undefined) return undefined\n', ''),
-    ],
+    edits: edit('assessment/console.ts', 'toWallMs(model, node, endS)', 'Infinity'),
     name: 'vm: console @0.5 app-broken',
     kind: 'held by a closed console',
   },

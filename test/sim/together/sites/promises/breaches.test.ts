@@ -61,6 +61,7 @@ describe('promise 3', () => {
     starts: [[5, 'owner']],
   }
   const held = quiet(6, APPLICATION_DOWN, 'Its console is open.')
+  const AT_CONSOLE = ['rang at the console']
   check([
     [
       'the owner’s stop does not ring',
@@ -75,21 +76,51 @@ describe('promise 3', () => {
       { ...started, phases: [...started.phases, [7, 'stopped']], notes: [ring(9, GUEST_DOWN)] },
       [],
     ],
-    [
-      'a console in the boot has 30',
-      { ...started, consoles: [[6, 99]], notes: [ring(30, GUEST_DOWN)] },
-      ['rang at the console'],
-    ],
-    [
-      'a recent console holds a ring',
-      { phases: DEAD, consoles: [[-50, 99]], notes: [ring(6)] },
-      ['rang at the console'],
-    ],
+    ['a console in the boot has 30', { ...started, consoles: [[6, 99]], notes: [ring(30, GUEST_DOWN)] }, AT_CONSOLE],
+    ['a recent console holds a ring', { phases: DEAD, consoles: [[-50, 99]], notes: [ring(6)] }, AT_CONSOLE],
     ['a forgotten console does not', { phases: DEAD, consoles: [[-70, 99]], notes: [ring(6)] }, []],
-    ['nor does one that is opened later', { phases: DEAD, consoles: [[1, 99]], notes: [ring(6)] }, []],
-    ['closing the console releases the ring', { phases: DEAD, consoles: [[-1, 9]], notes: [held, ring(10)] }, []],
+    ['one that is opened after the failure does', { phases: DEAD, consoles: [[1, 99]], notes: [ring(6)] }, AT_CONSOLE],
+    ['it does so for half an hour', { phases: DEAD, consoles: [[1, 99]], notes: [held, ring(30)] }, []],
     [
-      'a closed console holds nothing',
+      'one that is opened after the ring does not',
+      { phases: DEAD, consoles: [[7, 99]], starts: [[7, 'press']], notes: [ring(6), ring(17)] },
+      [],
+    ],
+    [
+      'a console late in a boot holds a ring',
+      { ...started, consoles: [[22, 99]], notes: [ring(30, GUEST_DOWN)] },
+      AT_CONSOLE,
+    ],
+    [
+      'a frozen guest is not stopped',
+      { phases: [[0, 'frozen']], consoles: [[-1, 99]], notes: [ring(2, GUEST_DOWN)] },
+      AT_CONSOLE,
+    ],
+    [
+      'a stopped guest rings at its console',
+      { phases: [[0, 'stopped']], consoles: [[-5, 1]], notes: [ring(2, GUEST_DOWN)] },
+      [],
+    ],
+    [
+      'a closed console holds for two minutes',
+      { phases: DEAD, consoles: [[-1, 9]], notes: [held, ring(10)] },
+      AT_CONSOLE,
+    ],
+    ['it then releases the ring', { phases: DEAD, consoles: [[-1, 9]], notes: [held, ring(11.2)] }, []],
+    [
+      'a second console goes on holding it',
+      {
+        phases: DEAD,
+        consoles: [
+          [-1, 9],
+          [10, 20],
+        ],
+        notes: [held, ring(15)],
+      },
+      AT_CONSOLE,
+    ],
+    [
+      'a closed console holds nothing after three minutes',
       { phases: DEAD, consoles: [[-1, 9]], notes: [held, ring(30)] },
       ['held by a closed console'],
     ],

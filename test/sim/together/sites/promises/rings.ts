@@ -7,6 +7,7 @@ import {
   type GuestHistory,
   type GuestOutage,
   lengthOf,
+  listConsoleTimes,
   listFailures,
   listOutages,
   overlapsAny,
@@ -20,7 +21,6 @@ import { type Breach, type GuestRecord, IN_FLIGHT_MS, type Note } from './record
 
 /** Every post waits about this long for further alerts. */
 const GROUP_WAIT_MS = 15_000
-const RECENT_CONSOLE_MS = 60 * MINUTE_MS
 const REPAIR_MS = { usual: 15 * MINUTE_MS, 'after a restart': 10 * MINUTE_MS }
 /** From then on, promise 1 asks for a ring even if a repair is about to succeed. */
 const RING_DUE_MS = APPLICATION_DEADLINE_MS - LAG_MS
@@ -79,15 +79,26 @@ function isBootingForOwner(scene: Scene): boolean {
 
 function isOwnerAtConsole(scene: Scene): boolean {
   const { guest, ring } = scene
-  const console = guest.consoles.find((each) => contains(each, ring.atMs) && ring.atMs - each.fromMs > IN_FLIGHT_MS)
   const outage = findOutage(guest, ring.atMs)
-  if (console === undefined || outage === undefined || !contains(outage, ring.atMs)) return false
-  if (['stopped', 'frozen'].includes(findPhase(guest, ring.atMs)?.condition ?? '')) return false
-  const startMs = findPendingStartMs(scene) ?? Number.NEGATIVE_INFINITY
-  const isBeforeFailure = console.fromMs <= outage.fromMs && outage.fromMs - console.fromMs < RECENT_CONSOLE_MS
-  const isInBoot = console.fromMs >= startMs && console.fromMs - startMs < OWNERS_START_MS.usual
-  const holdEndsMs = Math.max(outage.fromMs, startMs) + OWNERS_START_MS['at the console']
-  return (isBeforeFailure || isInBoot) && ring.atMs < holdEndsMs - IN_FLIGHT_MS
+  if (outage === undefined || !contains(outage, ring.atMs)) return false
+  // The end of a stop or a reboot can overtake a ring for it.
+  const stops = outage.phases.filter(({ condition }) => condition === 'stopped')
+  if (overlapsAny(stops, { fromMs: ring.atMs - IN_FLIGHT_MS, toMs: ring.atMs })) return false
+  const start = guest.starts.findLast(({ by, atMs }) => by === 'owner' && atMs <= ring.atMs)
+  const sinceMs = Math.max(outage.fromMs, start?.atMs ?? outage.fromMs)
+  if (ring.atMs >= sinceMs + OWNERS_START_MS['at the console'] - IN_FLIGHT_MS) return false
+  // A console that is opened after the first ring changes nothing.
+  const [first = ring] = listRingsSince(scene, sinceMs)
+  return listConsoleTimes(guest.consoles, outage.fromMs).some(
+    ({ fromMs, toMs }) => fromMs < first.atMs - IN_FLIGHT_MS && ring.atMs < toMs - GROUP_WAIT_MS,
+  )
+}
+
+/** Lists the rings about the guest on the channel of this ring, up to and including it. */
+function listRingsSince({ record, guest, ring }: Scene, sinceMs: number): Note[] {
+  return record.notes
+    .filter(({ channel, loudness, title }) => channel === ring.channel && loudness === 'ring' && names(title, guest))
+    .filter(({ atMs }) => atMs >= sinceMs && atMs <= ring.atMs)
 }
 
 /** Reports whether the watchdog has ended an outage by itself, and as soon as the promise says. */
@@ -121,12 +132,11 @@ function wasRepairHeld({ record, guest, ring }: Scene, { fromMs, phases }: Guest
 }
 
 /** Each start or repair since the first ring of an outage may ring once. Any other ring needs a further failure. */
-function hasRungEnough({ record, guest, ring }: Scene): boolean {
+function hasRungEnough(scene: Scene): boolean {
+  const { guest, ring } = scene
   const outage = findOutage(guest, ring.atMs)
   if (outage === undefined) return false
-  const rings = record.notes
-    .filter(({ channel, loudness, title }) => channel === ring.channel && loudness === 'ring' && names(title, guest))
-    .filter(({ atMs }) => atMs >= outage.fromMs && atMs <= ring.atMs)
+  const rings = listRingsSince(scene, outage.fromMs)
   // The DNS and the web page of a name server that die within a quarter of an hour are one failure.
   const deaths = (guest.furtherDeaths ?? [])
     .filter(({ atMs, endsNameServer }) => !endsNameServer || atMs - outage.fromMs > WITH_DNS_MS)

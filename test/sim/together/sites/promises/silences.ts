@@ -1,10 +1,11 @@
 import { MINUTE_MS } from '../../site.ts'
-import { APPLICATION_DEADLINE_MS } from '../guest-deadlines.ts'
+import { APPLICATION_DEADLINE_MS, CONSOLE_MS } from '../guest-deadlines.ts'
 import {
   contains,
   findPhase,
   type GuestHistory,
   lengthOf,
+  listConsoleTimes,
   listFailures,
   listOutages,
   overlapsAny,
@@ -14,7 +15,7 @@ import {
 } from '../guest-history.ts'
 import { LAG_MS } from '../statement-rules.ts'
 import { names, readNote, saysKeepsFailing } from './reading.ts'
-import type { Breach, Reader } from './record.ts'
+import { type Breach, IN_FLIGHT_MS, type Reader } from './record.ts'
 import { wasRepairedInTime } from './rings.ts'
 
 // Promises 3 to 5 also say when the owner must hear of a guest, sooner than promise 1 demands.
@@ -39,16 +40,20 @@ function isExcused({ record, guest }: Reader, period: Period): boolean {
   return period.toMs > record.endMs || overlapsAny(excuses, period)
 }
 
+/** `period` begins with a failure. */
+const wasBehindConsole = ({ consoles }: GuestHistory, period: Period) =>
+  overlapsAny(listConsoleTimes(consoles, period.fromMs), period)
+
 const listPosts = ({ notes, guest }: Reader, period: Period) =>
   notes.filter((note) => !note.isEdit && contains(period, note.atMs) && readNote(note, guest)?.says === 'down')
 
-/** A ring that has waited for a console is due once that is closed, unless a restart is announced instead. */
+/** A ring that has waited for a console is due two minutes after that is closed, unless a restart is announced instead. */
 function listHeldRings(reader: Reader): Breach[] {
   const { notes, guest } = reader
   return notes.flatMap(({ atMs, title, details, loudness, isEdit }) => {
     if (isEdit || loudness !== 'silent' || !names(title, guest) || !/console is open/.test(details)) return []
     const closedMs = Math.max(atMs, ...guest.consoles.filter(({ fromMs }) => fromMs <= atMs).map(({ toMs }) => toMs))
-    const waiting = { fromMs: atMs, toMs: closedMs + LAG_MS }
+    const waiting = { fromMs: atMs, toMs: closedMs + CONSOLE_MS['after its end'] + IN_FLIGHT_MS }
     const phase = findPhase(guest, atMs)
     const isReopened = guest.consoles.some(({ fromMs }) => contains(waiting, fromMs))
     if (phase?.condition !== 'application down' || phase.toMs < waiting.toMs || isReopened) return []
@@ -71,7 +76,7 @@ function listQuietThirdFailures(reader: Reader): Breach[] {
   const third = outages[2]
   if (third === undefined || !third.isOver) return []
   const period = { fromMs: third.fromMs, toMs: third.toMs + LAG_MS }
-  if (isExcused(reader, period) || overlapsAny(guest.consoles, period)) return []
+  if (isExcused(reader, period) || wasBehindConsole(guest, period)) return []
   if (third.phases.some(({ by }) => by === 'owner')) return []
   const hasRung = notes.some(
     (note) => note.loudness === 'ring' && contains(period, note.atMs) && readNote(note, guest) !== undefined,
@@ -96,7 +101,7 @@ function listUntoldFailures(reader: Reader): Breach[] {
       toMs: failure.fromMs + Math.min(lengthOf(failure), APPLICATION_DEADLINE_MS),
     }
     if (isExcused(reader, period) || wasToldItKeepsFailing(reader, period.toMs)) return []
-    if (failure.condition !== 'stopped' && overlapsAny(guest.consoles, period)) return []
+    if (failure.condition !== 'stopped' && wasBehindConsole(guest, period)) return []
     const posts = listPosts(reader, period)
     if (lasts ? posts.some(({ loudness }) => loudness !== 'silent') : posts.length > 0) return []
     const sentence = `${guest.name} has failed again (${failure.condition}), and no post has ${lasts ? 'made a sound' : 'said so'}`
