@@ -7,6 +7,7 @@ import { formatGuestName } from '../../core/format.ts'
 import { hasPanicked, isSuspect, isUnresponsive } from '../../core/guests/activity.ts'
 import { findAddressProblem } from '../../core/guests/applications/addresses.ts'
 import { findExcuse, type Surroundings } from '../../core/guests/applications/excuses.ts'
+import { type Counters, followCounters, mayHaveBeenChanged } from '../../core/guests/changed-guests.ts'
 import {
   countResets,
   findSignWait,
@@ -57,6 +58,8 @@ export class LifeSignWatcher {
   readonly #tracker: GuestTracker
   readonly #applications: ApplicationTracker
   #observations = new Map<string, Observations>()
+  /** The counters of the guests that owe a sign of life. */
+  readonly #counters = new Map<string, Counters>()
   #routineAt: Instant | undefined
   #roundAt: Instant | undefined
 
@@ -119,7 +122,7 @@ export class LifeSignWatcher {
     if (isSilentSinceReset(record) && signs.resetS === undefined) return this.#store(guest, { ...signs, resetS: nowS })
     const run = surroundings.facts.guestRuns?.[guest.id]
     const wait = findSignWait(record, run)
-    if (wait === undefined) return
+    if (wait === undefined) return void this.#counters.delete(guest.id)
     const kinds = listEnabledSigns(listValidSigns(signs, guest), this.#applications.get(guest), guest.agent)
     const isCalledOff = wasTurnedOff(run) || isSilenced(guest) || !isWorthAwaiting(kinds)
     // No guest has booted sooner than this, and a silent agent blocks a worker for three seconds.
@@ -167,8 +170,18 @@ export class LifeSignWatcher {
     const replies = [this.#checkApplications(guest, wait, surroundings)]
     if (kinds.includes('agent') && !replies.includes('life')) replies.push(await this.#askAgent(guest))
     if (kinds.includes('ping') && !replies.includes('life')) replies.push(await this.#askAddress(guest, kinds))
-    if (replies.includes('life')) return 'life'
+    if (replies.includes('life') || this.#worksWithoutSigns(guest, wait, surroundings)) return 'life'
     return replies.includes('silence') ? 'silence' : 'unprobed'
+  }
+
+  /** Activity does not stand in for an application that rings, because the owner expects that to answer. */
+  #worksWithoutSigns(guest: GuestModel, wait: SignWait, { model }: Surroundings): boolean {
+    const isApplicationOwed = listEnabledSigns(['application'], this.#applications.get(guest)).length > 0
+    if (isApplicationOwed || !mayHaveBeenChanged(guest, wait, model)) return false
+    const { counters, isActive } = followCounters(this.#counters.get(guest.id), guest)
+    if (counters === undefined) this.#counters.delete(guest.id)
+    else this.#counters.set(guest.id, counters)
+    return isActive
   }
 
   #checkApplications(guest: GuestModel, { kinds, sinceS, pausedS }: SignWait, surroundings: Surroundings): Reply {

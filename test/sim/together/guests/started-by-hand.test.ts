@@ -196,6 +196,14 @@ test('a VM that its owner has stopped and started is not running again while it 
   expect(posts().filter((text) => text.includes('RESOLVED'))).toEqual([ALL_CLEAR])
 })
 
+test('a VM that its owner has stopped does not ring if it comes back without its agent, and works', async () => {
+  const { site, wait, posts, finishBoot } = await openAfterOwnStop()
+  site.cluster.guests.find(({ name }) => name === 'wiki').system.agent = 'stopped'
+  await finishBoot()
+  await wait(17)
+  expect(posts().filter((text) => !text.includes('agent of'))).toEqual([OWN_STOP, ALL_CLEAR])
+})
+
 test('the ring for a crash in the boot after the owner’s stop does not blame the owner', async () => {
   const { site, wait, posts } = await openAfterOwnStop()
   await wait(2)
