@@ -2178,7 +2178,7 @@ paths:
       tags: [ guests ]
       operationId: resetGuest
       description: |-
-        Resets a VM that is reported as hung and still shows no sign of life, even if `guests.recover` is off. Its unsaved data is lost.
+        Resets a VM that is reported as hung and still shows no sign of life, even if `guests.recover` is off. Its unsaved data is lost. If its QEMU process is frozen, the VM is stopped and started, which applies its pending changes.
 
         On the HTTP port, the caller must have the operator role.
       security:

@@ -42,6 +42,6 @@ export const GUEST_ORDER_ROUTES = {
     ...COMMON_ROUTE_FIELDS,
     path: '/api/v1/guests/reset',
     description:
-      'Resets a VM that is reported as hung and still shows no sign of life, even if `guests.recover` is off. Its unsaved data is lost.',
+      'Resets a VM that is reported as hung and still shows no sign of life, even if `guests.recover` is off. Its unsaved data is lost. If its QEMU process is frozen, the VM is stopped and started, which applies its pending changes.',
   },
 } as const satisfies Record<string, Route>

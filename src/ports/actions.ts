@@ -11,6 +11,8 @@ import type { Vm } from './vms.ts'
 
 export type VmActionRequest =
   | { readonly do: 'reset-vm' }
+  /** Ends a VM's QEMU process without a shutdown. The action completes once the task has begun. */
+  | { readonly do: 'stop-vm' }
   /** Asks a VM or a container to shut down and start again. The action completes once the task has begun. */
   | { readonly do: 'reboot-guest'; readonly type: 'qemu' | 'lxc'; readonly timeoutS: number }
   | { readonly do: 'stop-task'; readonly upid: string }

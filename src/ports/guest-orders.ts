@@ -10,8 +10,11 @@ import type { OrderResponse } from './updates.ts'
  */
 export type GuestOrderRequest = { readonly cluster: string; readonly guest: string }
 
-/** `hold` is the reason why a command would be refused. `warning` says why the guest is not ready, and refuses nothing. */
-export type GuestOrderPreview = { readonly hold?: Hold; readonly warning?: string }
+/**
+ * `hold` is the reason why a command would be refused. `warning` is a reason to think twice, and refuses nothing.
+ * `needsStop` is set if a reset would stop the VM and start it.
+ */
+export type GuestOrderPreview = { readonly hold?: Hold; readonly warning?: string; readonly needsStop?: true }
 
 /** Handles operator commands to start a stopped guest, resume a frozen VM or reset a hung one. No method throws. */
 export interface GuestOrders {

@@ -24,6 +24,7 @@ export interface VmApi {
   samples(node: string): Promise<VmOutcome<readonly VmSample[]>>
   sample(vm: Vm): Promise<VmOutcome<VmSample>>
   settings(vm: Vm): Promise<VmOutcome<WatchdogSettings>>
+  hasPendingChanges(vm: Vm): Promise<VmOutcome<boolean>>
   readNetwork(guest: VmOrContainer): Promise<VmOutcome<GuestNetwork>>
   /** Returns the mode of a running backup, such as `snapshot`, or undefined if its log is unreadable or names none. */
   readBackupMode(upid: string): Promise<string | undefined>

@@ -31,6 +31,8 @@ export interface WritableVmApi extends VmApi {
   setWatchdog(vm: Vm, device: WatchdogDevice | undefined): Promise<VmOutcome>
   /** Resets the VM, and succeeds once the Proxmox task has succeeded. */
   reset(vm: Vm): Promise<VmOutcome>
+  /** Stops the VM without a shutdown, and succeeds once the Proxmox task has begun. */
+  stop(vm: Vm): Promise<VmOutcome>
   /** Resumes the VM, and succeeds once the Proxmox task has succeeded. */
   resume(vm: Vm): Promise<VmOutcome>
   /** Succeeds once the Proxmox task has begun. */

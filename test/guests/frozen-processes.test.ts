@@ -1,6 +1,10 @@
 import { expect, test, vi } from 'vitest'
 import { failure } from '../../src/core/result.ts'
-import { type GuestSite, openGuestSite, RECOVERY, WEB } from './site.ts'
+import { writeAllowed } from '../../src/core/support/field-rules.ts'
+import { replayDecision } from '../../src/core/support/replay.ts'
+import { chooseInputFields } from '../../src/core/support/state-fields.ts'
+import { addTask } from '../../src/lab/world/cluster/tasks.ts'
+import { type GuestSite, openGuestSite, RECOVERY, type SiteSpec, WEB } from './site.ts'
 
 const DB = 'qemu/101'
 const OTHER = { vmid: 101, name: 'db', node: 'pve1' }
@@ -31,4 +35,143 @@ test('a frozen VM is reported even if it cannot be asked alone', async () => {
   vi.spyOn(site.vms, 'sample').mockResolvedValue(TIMEOUT)
   await site.pass(6)
   expect(site.isHungAlertFiring()).toBe(true)
+})
+
+type Happening = (site: GuestSite) => unknown
+
+const actions = (site: GuestSite) => site.calls(/^POST .*status/).map(({ path }) => path.split('/').at(-1))
+const findWeb = ({ parts }: GuestSite) => parts.model().guests.find(({ id }) => id === WEB)!
+const order = (site: GuestSite) => site.monitor().orderReset(findWeb(site), 'anna')
+const addPendingChange = (site: GuestSite) => Object.assign(site.system(), { pendingDevices: { usb0: 'host=1-2' } })
+const fillStorage = ({ cluster }: GuestSite) => cluster.storages.map((each) => Object.assign(each, { full: true }))
+const freezeOther = (site: GuestSite) => freeze(site, DB)
+
+function stopPool({ core }: GuestSite): void {
+  const input = { kind: 'observed', name: 'PvePoolStopped', subject: 'main/pve1/tank', holds: true, sentence: '' } as const
+  core.change(undefined, input)
+}
+
+/** The guest goes on sending packets, but replies to nothing. */
+function keepSending(site: GuestSite): void {
+  vi.spyOn(site.parts, 'probe').mockImplementation(async ({ addresses }) => ({
+    responded: [],
+    unresponsive: addresses,
+  }))
+  site.system().frozen = undefined
+}
+
+async function haltFirst(site: GuestSite): Promise<void> {
+  site.system().haltReason = 'io-error'
+  await site.pass(0.5)
+  site.restartWatchdog()
+  site.system().haltReason = 'blocked'
+}
+
+async function openFrozenSite(spec: SiteSpec = {}) {
+  const site = await openGuestSite({ others: [OTHER], recovery: RECOVERY, ...spec })
+  await site.pass(4.5)
+  await freeze(site)
+  return site
+}
+
+test('a frozen process is stopped once it has been silent for long enough, and that decision can be replayed', async () => {
+  const site = await openFrozenSite()
+  await site.pass(2)
+  expect(actions(site)).toEqual([])
+  await site.pass(0.5)
+  expect([actions(site), site.isHungAlertFiring()]).toEqual([['stop'], false])
+  expect(site.store.state().guestRecords[`main/${WEB}`]).toMatchObject({
+    outageResets: 1,
+    stopRequest: { isOrdered: false },
+  })
+  const reported = site.inputs.find((input) => input.kind === 'noted' && input.code === 'guest-recovering')
+  const input = JSON.parse([...writeAllowed(reported, chooseInputFields, () => 'name')].join(''))
+  const { replayed } = replayDecision({ at: site.core.now, state: site.core.state, input, outcomes: [] })
+  expect(replayed).toMatchObject([{ code: 'guest-recovering' }])
+})
+
+test.for<[string, string, Happening, SiteSpec?]>([
+  ['it has pending changes', 'pending-changes', addPendingChange],
+  [
+    'its pending changes are unknown',
+    'unread',
+    ({ vms }) => vi.spyOn(vms, 'hasPendingChanges').mockResolvedValue(TIMEOUT),
+  ],
+  ['HA manages it', 'ha-managed', () => {}, { web: { ha: 'started' } }],
+  ['it had an I/O error before a restart of the watchdog', 'interrupted', haltFirst],
+  ['its storage is full', 'storage', fillStorage],
+  ['a pool of its node has stopped', 'storage', stopPool],
+  ['another VM is frozen', 'several-hang', freezeOther],
+  [
+    'its console is open',
+    'task',
+    ({ lab, cluster }) => addTask(lab.world, cluster, { node: 'pve1', type: 'vncproxy', id: '100', forMs: 3_600_000 }),
+  ],
+  ['it sends packets', 'alive', keepSending],
+  ['it has never replied to a ping', 'probes-unknown', () => {}, { web: { addresses: [] } }],
+  ['its agent cannot be asked', 'probes-unknown', ({ vms }) => vi.spyOn(vms, 'ping').mockResolvedValue(TIMEOUT)],
+  [
+    'it cannot be asked alone',
+    'last-look',
+    ({ vms }) => vi.spyOn(vms, 'sample').mockResolvedValue(TIMEOUT),
+    { others: [] },
+  ],
+  ['the start cannot be stored', 'store-unavailable', ({ store }) => Object.assign(store, { writable: false })],
+  [
+    'the mode is dry-run',
+    'dry-run',
+    ({ core }) => Object.assign(core, { state: { ...core.state, policy: { ...core.state.policy, mode: 'dry-run' } } }),
+  ],
+])('a frozen process is reported with its commands, and is not stopped, if %s', async ([, code, happen, spec]) => {
+  const site = await openFrozenSite(spec)
+  await happen(site)
+  await site.pass(5)
+  expect(actions(site)).toEqual([])
+  expect(site.messages('guest-hung')[0]).toContain(`(Reason code: ${code})`)
+  expect(site.messages('guest-hung')[0]).toContain('qm stop 100 && qm wait 100 && qm start 100')
+})
+
+test.for<[string, Happening]>([
+  ['its agent answers', ({ vms }) => vi.spyOn(vms, 'ping').mockResolvedValue({ ok: true, value: {} })],
+  ['it is being backed up', ({ lab }) => lab.applyAction({ kind: 'backup-start', guest: WEB, forMs: 3_600_000 })],
+])('a VM whose QEMU process does not respond is neither stopped nor reported while %s', async ([, happen]) => {
+  const site = await openFrozenSite()
+  await happen(site)
+  await site.pass(6)
+  expect([actions(site), site.isHungAlertFiring()]).toEqual([[], false])
+})
+
+test('a frozen process is not stopped if a change becomes pending just before the final check', async () => {
+  const site = await openFrozenSite()
+  await site.pass(2)
+  vi.spyOn(site.vms, 'hasPendingChanges').mockResolvedValueOnce({ ok: true, value: false })
+  addPendingChange(site)
+  await site.pass(0.5)
+  expect(actions(site)).toEqual([])
+})
+
+test('an order warns of pending changes, and stops a frozen process once even if it is sent twice', async () => {
+  const site = await openFrozenSite({ recovery: undefined })
+  addPendingChange(site)
+  await site.pass(6)
+  const preview = await site.monitor().previewReset(findWeb(site))
+  expect(preview).toEqual({ needsStop: true, warning: expect.stringContaining('pending changes') })
+  expect(await Promise.all([order(site), order(site)])).toMatchObject([{ code: 'reset' }, { code: 'in-progress' }])
+  expect(actions(site)).toEqual(['stop'])
+})
+
+test.for<[string, string, Happening, SiteSpec?]>([
+  ['HA manages it', 'ha-managed', () => {}, { web: { ha: 'started' } }],
+  ['a pool of its node has stopped', 'storage', stopPool],
+  ['it sends packets again', 'alive', keepSending],
+  [
+    'it has just continued',
+    'alive',
+    (site) => Object.assign(site.system(), { frozen: undefined, haltReason: undefined }),
+  ],
+])('a frozen process is not stopped on an order if %s', async ([, code, happen, spec]) => {
+  const site = await openFrozenSite({ recovery: undefined, ...spec })
+  await site.pass(6)
+  await happen(site)
+  expect([(await order(site)).code, actions(site)]).toEqual([code, []])
 })

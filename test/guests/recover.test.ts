@@ -176,7 +176,10 @@ test.for<[string, SiteSpec, Happening?]>([
 test.for<[string, Happening]>([
   ['its status is paused', halt('paused')],
   ['its status is io-error', halt('io-error')],
-  ['QEMU itself does not answer', halt('blocked')],
+  [
+    'QEMU itself does not answer, but its pings do',
+    (site) => Object.assign(site.system(), { haltReason: 'blocked', frozen: undefined }),
+  ],
   ['its disk is still active', (site) => Object.assign(site.system(), { frozen: { sinceMs: site.lab.nowMs() } })],
   ['its agent still answers', ({ parts }) => vi.spyOn(parts.vms, 'ping').mockResolvedValue({ ok: true, value: {} })],
   [

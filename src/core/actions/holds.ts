@@ -224,7 +224,7 @@ export const HOLD_RULES_BY_PURPOSE = {
     'dry-run': [dryRunRule('The watchdog is in dry-run mode.')],
   },
   'late-start': {
-    description: 'Start a guest that has shut down only after its ordered restart had failed',
+    description: 'Start a guest that is still off after its ordered restart or reset has failed',
     ...GUEST_ORDER_HOLD_RULES,
     pause: GUEST_HOLD_RULES.pause,
     maintenance: GUEST_HOLD_RULES.maintenance,

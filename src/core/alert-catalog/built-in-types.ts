@@ -183,7 +183,7 @@ export type AlertFacts = Naming & {
   readonly outageMs?: number
   /**
    * Set for a hang that is not the usual one.
-   * - `of-process`: the VM's QEMU process does not respond, so neither a reboot nor a reset would work.
+   * - `of-process`: the VM's QEMU process does not respond, so only a stop and a start can reset it.
    * - `in-boot`: its agent has not answered since it was started.
    * - `awaits-reset`: its automatic reset only waits for some time to pass.
    */

@@ -19,6 +19,7 @@ import {
 } from './guest-tasks.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
 import { getNodeTimes, STATUS_EXPIRY_S } from './node-times.ts'
+import { findResetStop } from './reset-stops.ts'
 import { findStopRequest } from './stop-requests.ts'
 import { describeFullStorage, findMissingStorage } from './storage-problems.ts'
 import { getTaskBootS, isRunning, isTaskSuccessful } from './tasks.ts'
@@ -235,6 +236,8 @@ function findCause(guest: GuestModel, history: GuestHistory, evidence: StopEvide
   if (feature !== undefined) return { cause: feature, atS: Math.max(lasting(feature).atS, task?.startS ?? 0) }
   if (hasMissedStart && bootedS !== undefined) return { cause: 'boot-start', atS: bootedS }
   if (stop?.cause === 'io-error' && mayHaveStoppedWithNode(history, evidence.model)) return stop
+  const reset = findResetStop(guest, history, evidence)
+  if (reset !== undefined) return reset
   if (task !== undefined && task.kind !== 'start' && !isAccountedFor(task, stop)) {
     return task.kind === 'stop'
       ? { cause: 'person', atS: task.startS, user: task.user }
@@ -427,6 +430,8 @@ export function describeStop({ cause, user }: Pick<GuestStop, 'cause' | 'user'>,
       return 'was paused by an I/O error'
     case 'restart':
       return 'was shut down for a restart'
+    case 'reset':
+      return 'was stopped because its QEMU process had frozen'
     case 'person':
       return user === undefined ? 'was stopped on purpose' : `was stopped by ${user}`
     case 'node-stop':

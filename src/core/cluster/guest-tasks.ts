@@ -56,6 +56,11 @@ export function findPowerTask(tasks: readonly Task[], vmid: number): PowerTask |
   return { kind: isWithNode ? 'node-stop' : 'stop', user, startS, endS }
 }
 
+/** Lists the tasks by which somebody has tried to stop a guest, newest first. */
+export function listStopTasks(tasks: readonly Task[], vmid: number): readonly Task[] {
+  return (groupById(tasks).get(String(vmid)) ?? []).filter(({ type }) => STOP_TASKS.has(type))
+}
+
 /** Returns the latest task that has booted a guest. HA's own starts do not count, because no person has asked for them. */
 export function findLastStart(guest: GuestModel, tasks: readonly Task[]): Task | undefined {
   const isAskedFor = (task: Task) =>

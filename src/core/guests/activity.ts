@@ -33,29 +33,46 @@ export function recordSample(
   const monitor =
     sampledAt !== undefined && elapsedMs(sampledAt, now) > maxGapMs ? { ...current, observations: {} } : current
   const { record, observations } = recordPageFaults(
-    recordActivity(recordRunning(monitor, sample, now), sample, now),
+    recordActivity(recordRunning(recordInterruption(monitor, sample), sample, now), sample, now),
     sample,
     now,
   )
   const unresponsiveSince = sample.state === 'unresponsive' ? (observations.unresponsiveSince ?? now) : undefined
+  const silentSince = followSilence(monitor, sample, now)
   return recordRunState(
-    { record, observations: { ...observations, sample, sampledAt: now, unresponsiveSince } },
+    { record, observations: { ...observations, sample, sampledAt: now, unresponsiveSince, silentSince } },
     sample,
     now,
   )
 }
 
+/** The node counts the packets of a VM without asking its QEMU process. */
+function followSilence({ observations }: GuestMonitorState, sample: VmSample, now: Instant): Instant | undefined {
+  if (sample.state !== 'unresponsive') return undefined
+  return sample.activityBytes === observations.sample?.activityBytes ? (observations.silentSince ?? now) : now
+}
+
+function recordInterruption(monitor: GuestMonitorState, { state }: VmSample): GuestMonitorState {
+  const { record, observations } = monitor
+  const wasInterrupted = state === 'running' || state === 'stopped' ? undefined : true
+  if (state === 'unresponsive' || wasInterrupted === record.run.wasInterrupted) return monitor
+  return { record: { ...record, run: { ...record.run, wasInterrupted } }, observations }
+}
+
 function recordRunning(
   { record, observations }: GuestMonitorState,
-  { state }: VmSample,
+  { state, process }: VmSample,
   now: Instant,
 ): GuestMonitorState {
   if (state !== 'running') {
     const healthySince = state === 'guest-panicked' ? undefined : observations.healthySince
     return { record, observations: { ...observations, runningSince: undefined, healthySince } }
   }
+  const resumed = record.run.needsResume ? { ...record, run: { ...record.run, needsResume: undefined } } : record
+  // A process that continues during its stop is still stopped.
+  const isReplaced = record.stopRequest !== undefined && record.stopRequest.process !== process
   return {
-    record: record.run.needsResume ? { ...record, run: { ...record.run, needsResume: undefined } } : record,
+    record: isReplaced ? { ...resumed, stopRequest: undefined } : resumed,
     observations: { ...observations, runningSince: observations.runningSince ?? now },
   }
 }
@@ -90,6 +107,7 @@ export function markAlive({ record, observations }: GuestMonitorState, now: Inst
       lastAliveAt: now,
       inactiveSince: now,
       unresponsiveSince: undefined,
+      silentSince: undefined,
       misses: 0,
       areProbesDown: false,
     },
@@ -144,6 +162,37 @@ export function recordProbeReplies(
   return { record, observations: { ...observations, areProbesDown } }
 }
 
+/** Returns the addresses at which a VM has replied to pings, with or without an agent. */
+export function listRespondingAddresses({ record: { run, signs } }: GuestMonitorState): readonly string[] {
+  return run.answeredAt ?? (signs?.kinds.includes('ping') ? [signs.address ?? []].flat() : [])
+}
+
+/** What has been learned about a VM whose QEMU process does not respond. */
+type UnresponsiveVmReplies = {
+  /** `unknown` if the ping may not have reached the agent, and `none` if the VM has no agent to ask. */
+  readonly agent: 'life' | 'silence' | 'unknown' | 'none'
+  readonly probes: ProbeReplies
+  readonly hasApplicationAnswered: boolean
+  readonly hasPendingChanges?: boolean
+}
+
+export function recordUnresponsiveVmReplies(
+  monitor: GuestMonitorState,
+  { agent, probes, hasApplicationAnswered, hasPendingChanges }: UnresponsiveVmReplies,
+  now: Instant,
+): GuestMonitorState {
+  const addresses = listRespondingAddresses(monitor)
+  const areAddressesSilent = addresses.length > 0 && addresses.every((each) => probes.unresponsive.includes(each))
+  const observations = {
+    ...monitor.observations,
+    hasPendingChanges,
+    areProbesDown: areAddressesSilent && agent !== 'unknown',
+    silentSince: hasApplicationAnswered ? undefined : monitor.observations.silentSince,
+  }
+  const next = { record: monitor.record, observations }
+  return agent === 'life' || probes.responded.length > 0 ? markAlive(next, now) : next
+}
+
 export function inactiveMs({ observations }: GuestMonitorState, now: Instant): number {
   return observations.inactiveSince === undefined ? 0 : elapsedMs(observations.inactiveSince, now)
 }
@@ -192,7 +241,7 @@ export function isHalted(monitor: GuestMonitorState): boolean {
 }
 
 export function mayNeedReset(monitor: GuestMonitorState, now: Instant): boolean {
-  return hasPanicked(monitor) || isPossiblyHung(monitor, now)
+  return hasPanicked(monitor) || isUnresponsive(monitor) || isPossiblyHung(monitor, now)
 }
 
 export function isHung(
@@ -200,6 +249,7 @@ export function isHung(
   { afterMs }: Pick<GuestRecoveryPolicy, 'afterMs'>,
   now: Instant,
 ): boolean {
+  if (isUnresponsive(monitor)) return elapsedMs(monitor.observations.unresponsiveSince ?? now, now) >= afterMs
   return isPossiblyHung(monitor, now) && inactiveMs(monitor, now) >= afterMs && hasMissedPings(monitor)
 }
 

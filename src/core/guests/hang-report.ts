@@ -17,6 +17,7 @@ import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
 import { action, type Words, words } from '../words.ts'
 import { hasMissedPings, isHalted, isSuspect, isUnresponsive, stalledMs } from './activity.ts'
 import { hasAnsweredInThisRun, listConfirmed, listWatched } from './applications/health.ts'
+import { checkHaForStop } from './frozen-process.ts'
 import { listApplicationSigns } from './life-signs.ts'
 import { findClusterResetBlocker, isExcludedFromRecovery } from './recover.ts'
 
@@ -113,12 +114,8 @@ export function findHang(alerts: State['alerts'], key: string): AlertFacts | und
 export const isReportedHung = (alerts: State['alerts'], key: string) => findHang(alerts, key) !== undefined
 
 /** Returns the reason why not even an operator may have a VM reset that is reported as hung. */
-export function findHangBlocker({ vmid }: Pick<GuestModel, 'vmid'>, { hang }: AlertFacts): Hold | undefined {
-  if (hang === 'of-process') {
-    // For an HA guest, `qm stop` only queues a request, which would override a start that follows at once.
-    const sentence = `A reboot or a reset would fail. Stop the VM and start it again: \`qm stop ${vmid} && qm wait ${vmid} && qm start ${vmid}\`.`
-    return { code: 'wrong-state', sentence }
-  }
+export function findHangBlocker(guest: GuestModel, { hang }: AlertFacts): Hold | undefined {
+  if (hang === 'of-process') return checkHaForStop(guest)
   const sentence = 'Its agent has not responded since it was started, so it may be waiting at its console.'
   return hang === 'in-boot' ? { code: 'wrong-state', sentence } : undefined
 }
@@ -140,6 +137,11 @@ export function adviseOnReset(
   const { vmid, node } = guest
   const button = blocker === undefined ? words`close any console and ${PRESS_RESET}, or ` : ''
   const unlock = hasLeftoverLock(guest, model) ? `${formatUnlockCommand(guest)} && ` : ''
-  const resume = isHalted(monitor) ? ` && qm resume ${vmid}` : ''
-  return words`If it stays hung, ${button}run \`${unlock}qm reset ${vmid}${resume}\` on ${node}.`
+  return words`If it stays hung, ${button}run \`${unlock}${formatResetCommands(vmid, monitor)}\` on ${node}.`
+}
+
+function formatResetCommands(vmid: number, monitor: GuestMonitorState): string {
+  // For an HA guest, `qm stop` only queues a request, which would override a start that follows at once.
+  if (isUnresponsive(monitor)) return `qm stop ${vmid} && qm wait ${vmid} && qm start ${vmid}`
+  return isHalted(monitor) ? `qm reset ${vmid} && qm resume ${vmid}` : `qm reset ${vmid}`
 }

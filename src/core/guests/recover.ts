@@ -14,15 +14,20 @@ import {
 import { getRoundState } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import { DAY_MS, elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
-import { hasPanicked, inactiveMs, isHalted, isHung, isPossiblyHung, mayNeedReset } from './activity.ts'
+import { hasPanicked, inactiveMs, isHalted, isHung, isPossiblyHung, isUnresponsive, mayNeedReset } from './activity.ts'
+import {
+  checkHaForStop,
+  checkInterruption,
+  checkPendingChanges,
+  checkStorageForStop,
+  type StopContext,
+} from './frozen-process.ts'
 
 const OPT_OUT_TAGS = ['no-recover', 'maintenance']
 /** The time that a VM has to come back from an operator's reset before its owner is called again. */
 export const ORDERED_BOOT_MS = 10 * MINUTE_MS
 
-export type RecoveryContext = {
-  readonly guest: GuestModel
-  readonly model: ClusterModel
+export type RecoveryContext = StopContext & {
   /** The tracking state of all VMs in the cluster, by ID. */
   readonly guestStates: ReadonlyMap<string, GuestMonitorState>
   readonly policy: GuestRecoveryPolicy
@@ -42,10 +47,15 @@ export function isExcludedFromRecovery({ tags }: GuestModel): boolean {
 export function collectResetEvidence(context: RecoveryContext): ResetEvidence {
   const { guest, model, policy, now } = context
   const monitorState = context.guestStates.get(guest.id) ?? INITIAL_GUEST_MONITOR_STATE
+  const needsStop = isUnresponsive(monitorState)
   const stallCause =
     findClusterResetBlocker(guest, model, monitorState.observations.sample?.lock) ??
+    (needsStop ? checkStorageForStop(context) : undefined) ??
     findMultipleHungGuestsBlocker(context, policy.afterMs, inactiveMs)
-  return { monitorState, policy, isExcluded: isExcludedFromRecovery(guest), stallCause, now }
+  const blocker = needsStop
+    ? (checkHaForStop(guest) ?? checkInterruption(monitorState) ?? checkPendingChanges(monitorState))
+    : undefined
+  return { monitorState, policy, isExcluded: isExcludedFromRecovery(guest), stallCause, blocker, now }
 }
 
 /** Decides whether to reset a VM. `globalHold` is the result of `findGlobalResetBlocker`. */
@@ -57,7 +67,7 @@ export function decideRecovery(evidence: ResetEvidence, globalHold: Hold | undef
       ? before
       : { ...before, observations: { ...before.observations, inactivityExplainedAt: now } }
   if (!hasPanicked(monitorState) && !isHung(monitorState, policy, now)) return { action: 'nothing', monitorState }
-  const hold = stallCause ?? findGuestResetBlocker(monitorState, evidence) ?? globalHold
+  const hold = stallCause ?? evidence.blocker ?? findGuestResetBlocker(monitorState, evidence) ?? globalHold
   return hold === undefined
     ? { action: 'reset', monitorState: recordRecoveryReset(monitorState, now) }
     : { action: 'hold', monitorState, hold }
@@ -149,6 +159,9 @@ function findGuestResetBlocker(monitorState: GuestMonitorState, { policy, now }:
       sentence: `It was started or reset less than ${formatDurationText(policy.bootGraceMs)} ago.`,
     }
   }
+  if (isUnresponsive(monitorState) && isWithin(observations.silentSince ?? now, policy.afterMs)) {
+    return { code: 'alive', sentence: `It has used the network within the last ${formatDurationText(policy.afterMs)}.` }
+  }
   if (!isWithin(observations.inactivityExplainedAt, policy.afterMs)) return undefined
   return {
     code: 'settling',
@@ -165,9 +178,11 @@ export function recordReset(monitorState: GuestMonitorState, now: Instant): Gues
   const { record, observations } = monitorState
   const run = isHalted(monitorState) ? { ...record.run, needsResume: true } : record.run
   const resets = [...record.resets.filter((at) => elapsedMs(at, now) < DAY_MS), now]
+  // A stop takes over a minute, in which the process is still frozen.
+  const clocks = isUnresponsive(monitorState) ? { silentSince: now, reportDeferredAt: now } : { inactiveSince: now }
   return {
     record: { ...record, run, resets },
-    observations: { ...observations, inactiveSince: now, misses: 0, areProbesDown: false, agentLostAt: undefined },
+    observations: { ...observations, ...clocks, misses: 0, areProbesDown: false, agentLostAt: undefined },
   }
 }
 

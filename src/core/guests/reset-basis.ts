@@ -2,7 +2,7 @@ import { formatCount, formatDurationText } from '../format.ts'
 import { DOWN_AFTER_MS, type RestartEvidence } from '../state/features/applications.ts'
 import type { RecordedReset, ResetEvidence, ResetOrderEvidence } from '../state/features/guests.ts'
 import { DAY_MS, elapsedMs } from '../time.ts'
-import { hasPanicked, inactiveMs } from './activity.ts'
+import { hasPanicked, inactiveMs, isUnresponsive } from './activity.ts'
 import { MAX_DAILY_RESTARTS } from './applications/restart.ts'
 
 /** Lists the evidence for a reset or a restart, or for one that only dry-run mode prevented. No decision reads these lines. */
@@ -47,6 +47,14 @@ function describeHang(evidence: ResetEvidence | ResetOrderEvidence): string[] {
 
 function describeSigns({ monitorState, now }: ResetEvidence): string[] {
   if (hasPanicked(monitorState)) return ['QEMU: it reported the state guest-panicked.']
+  if (isUnresponsive(monitorState)) {
+    const silentText = formatDurationText(elapsedMs(monitorState.observations.silentSince ?? now, now))
+    return [
+      `QEMU: its process did not respond, and the VM sent no packet, for ${silentText}.`,
+      'Probes: every address that used to reply had stopped replying, and no application answered.',
+      'Configuration: it had no pending changes, and HA did not manage the VM.',
+    ]
+  }
   return [
     `QEMU: the VM had no disk or network activity for ${formatDurationText(inactiveMs(monitorState, now))}.`,
     `Guest agent: it missed ${formatCount(monitorState.observations.misses ?? 0, 'ping')} in a row.`,

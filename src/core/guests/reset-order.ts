@@ -9,9 +9,10 @@ import {
 } from '../state/features/guests.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant, MINUTE_MS } from '../time.ts'
-import { isHalted, stalledMs } from './activity.ts'
+import { isHalted, isUnresponsive, stalledMs } from './activity.ts'
 import { checkOwnGuest, checkPrivilege } from './applications/restart-evidence.ts'
 import { checkConsole } from './applications/restart-order.ts'
+import { checkHaForStop, checkStorageForStop } from './frozen-process.ts'
 import { findHang, findHangBlocker, REPORT_AFTER_MS } from './hang-report.ts'
 import {
   findClusterResetBlocker,
@@ -25,9 +26,13 @@ import {
 // An operator may order the reset of a VM that has been reported as hung. That needs neither consent nor earlier
 // probes, and no limit refuses it.
 
-type OrderContext = Omit<RecoveryContext, 'policy'> & Pick<ExternalFacts, 'privileges'> & { readonly state: State }
+type OrderContext = Omit<RecoveryContext, 'policy'> & Pick<ExternalFacts, 'privileges'>
 
 const NOT_HUNG = { code: 'wrong-state', sentence: 'It is not reported as hung.' }
+const ALIVE = {
+  code: 'alive',
+  sentence: 'It has shown life in the last minute, or has not been watched for that long.',
+}
 
 export function collectResetOrderEvidence(context: OrderContext): ResetOrderEvidence {
   const { guest, model, state, privileges, now } = context
@@ -39,7 +44,8 @@ export function collectResetOrderEvidence(context: OrderContext): ResetOrderEvid
     checkResetPrivilege(guest, privileges) ??
     checkConsole(guest) ??
     findClusterResetBlocker(guest, model, guest.lock ?? monitorState.observations.sample?.lock) ??
-    checkOtherHungVms(context)
+    checkOtherHungVms(context) ??
+    (isUnresponsive(monitorState) ? (checkHaForStop(guest) ?? checkStorageForStop(context)) : undefined)
   return { isOrdered: true, monitorState, blocker, now }
 }
 
@@ -80,12 +86,12 @@ function checkEarlierOrder({ monitorState, now }: ResetOrderEvidence): Hold | un
 }
 
 function checkStillHung({ monitorState, now }: ResetOrderEvidence): Hold | undefined {
+  const { sample, silentSince = now, misses = 0 } = monitorState.observations
+  if (isUnresponsive(monitorState)) return elapsedMs(silentSince, now) < MINUTE_MS ? ALIVE : undefined
   if (isHalted(monitorState)) return undefined
-  const { sample, misses = 0 } = monitorState.observations
   if (sample?.state !== 'running')
     return { code: 'wrong-state', sentence: `Its state is ${sample?.state ?? 'not known'}. Look at it in Proxmox.` }
-  if (stalledMs(monitorState, now) < MINUTE_MS)
-    return { code: 'alive', sentence: 'It has shown life in the last minute, or has not been watched for that long.' }
+  if (stalledMs(monitorState, now) < MINUTE_MS) return ALIVE
   return misses > 0 ? undefined : { code: 'last-look', sentence: 'Its guest agent could not be asked.' }
 }
 

@@ -475,6 +475,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
   },
   guestRecords: {
     ...keep('resets', 'outageResets', 'resetOrderedAt', 'rebootsMs'),
+    stopRequest: { ...keep('atS', 'isOrdered'), ...keys('process'), user: 'omit' },
     counts: keep('watchdog', 'probable', 'recovery'),
     last: keep('at', 'seenBy', 'unlogged'),
     signs: {
@@ -483,7 +484,10 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     },
     outages: keep('startsMs', 'isOpen'),
     lines: 'omit',
-    run: { ...keep('paused', 'needsResume', 'agentAnswered'), ...keys('process', 'bootId', 'answeredAt') },
+    run: {
+      ...keep('paused', 'needsResume', 'wasInterrupted', 'agentAnswered'),
+      ...keys('process', 'bootId', 'answeredAt'),
+    },
   },
   guestRepairs: {
     ...keep('lastAction', 'startedAt', 'mustEnable', 'isEnabling', 'wouldStart', 'wasRefused', 'orderedAt'),
@@ -671,15 +675,15 @@ const RESET: Rule<RecordedReset> = {
       observations: {
         ...keep('sampledAt', 'loggedResetAt', 'lastCheckedAt', 'lastAliveAt', 'inactiveSince', 'misses', 'agentLostAt'),
         ...keep('areProbesDown', 'healthySince', 'runningSince', 'inactivityExplainedAt'),
+        ...keep('unresponsiveSince', 'silentSince', 'hasPendingChanges'),
         sample: {
           ...keep('vmid', 'uptimeS', 'activityBytes', 'faults'),
           ...keys('process'),
-          state: codeIf(/^(?:running|guest-panicked)$/),
+          state: codeIf(/^(?:running|guest-panicked|unresponsive)$/),
           lock: GUEST_LOCK,
         },
         wasRecoveryEnabled: 'omit',
         hangEndedAt: 'omit',
-        unresponsiveSince: 'omit',
         reportDeferredAt: 'omit',
         faults: keep('count', 'changedAt'),
         restart: 'omit',

@@ -90,7 +90,7 @@ const MAX_UNPROVED_NAMES = 3
 /** A reboot that is noticed this soon after a host's recovery belongs to the same failure. */
 const SAME_FAILURE_MS = 10 * 60_000
 /** These losses of a guest follow from an event of its host or from its restart, and are not listed separately. */
-const SECONDARY_LOSSES: readonly unknown[] = ['node-failure', 'power-failure', 'boot-start', 'restart']
+const SECONDARY_LOSSES: readonly unknown[] = ['node-failure', 'power-failure', 'boot-start', 'restart', 'reset']
 const MAX_MESSAGE_CONCERNS = 4
 const MAX_MESSAGE_CONCERNS_LENGTH = 900
 /** This many messages give a risk in full. Later ones only remind of it. */

@@ -152,6 +152,7 @@ export class ActionRunner implements Actions {
       case 'reboot-guest':
       case 'stop-task':
       case 'reset-vm':
+      case 'stop-vm':
       case 'resume-vm':
       case 'set-watchdog':
       case 'set-up-feeding':
@@ -234,6 +235,8 @@ function executeVmAction(vms: WritableVmApi, work: VmActionRequest & Vm): Promis
   switch (work.do) {
     case 'reset-vm':
       return vms.reset(work)
+    case 'stop-vm':
+      return vms.stop(work)
     case 'reboot-guest':
       return vms.reboot(work, work.timeoutS)
     case 'stop-task':

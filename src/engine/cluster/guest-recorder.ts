@@ -19,6 +19,7 @@ import {
 } from '../../core/guests/start/lost-guests.ts'
 import { updateNodeRuns } from '../../core/guests/start/node-runs.ts'
 import { checkStartall } from '../../core/guests/start/readiness.ts'
+import { includesStart } from '../../core/guests/start/repair-holds.ts'
 import { findGuestToConfirm } from '../../core/guests/start/repairs.ts'
 import { asRow } from '../../core/lenient-parse.ts'
 import { isGuestPending } from '../../core/queries/plan-progress.ts'
@@ -172,7 +173,7 @@ export class GuestRecorder {
     const repairedIds = new Set(repairs.map(({ guest }) => guest))
     const isLost = (guest: GuestModel) => {
       const cause = findLoss(runs, guest)?.cause
-      return cause === 'restart' || (cause !== undefined && state.policy.guests !== undefined)
+      return cause !== undefined && (includesStart(cause) || state.policy.guests !== undefined)
     }
     const complete = withConfigs(model, this.#configs)
     const listed = complete.guests.filter((guest) => isLost(guest) || repairedIds.has(guest.id))

@@ -5,6 +5,7 @@ import { listFailureStarts, REPEATED_FAILURE_COUNT } from '../../core/assessment
 import type { Permissions } from '../../core/audit/access/privileges.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
+import { getNodeTimes } from '../../core/cluster/node-times.ts'
 import type { Hold } from '../../core/codes.ts'
 import { formatDurationText, formatGuestName } from '../../core/format.ts'
 import {
@@ -14,14 +15,16 @@ import {
   isHalted,
   isSuspect,
   isUnresponsive,
-  markAlive,
+  listRespondingAddresses,
   mayNeedReset,
   type ProbeReplies,
   recordAgentPing,
   recordProbeReplies,
+  recordUnresponsiveVmReplies,
 } from '../../core/guests/activity.ts'
 import { findOrderHold } from '../../core/guests/applications/restart-order.ts'
 import { pausedVmAdvice } from '../../core/guests/diagnosis.ts'
+import { checkHaForStop, checkPendingChanges, checkStorageForStop } from '../../core/guests/frozen-process.ts'
 import {
   adviseOnReset,
   findHang,
@@ -32,7 +35,7 @@ import {
   isStallExplainedByCluster,
   measureHangMs,
 } from '../../core/guests/hang-report.ts'
-import { isSilentSinceReset } from '../../core/guests/life-signs.ts'
+import { isSilentSinceReset, listApplicationSigns } from '../../core/guests/life-signs.ts'
 import {
   collectResetEvidence,
   decideRecovery,
@@ -64,7 +67,7 @@ import { formatGuestWithNode, type GuestTracker } from './tracker.ts'
 type DecisionWithRecord = RecoveryDecision & { readonly reset: RecordedReset }
 
 /** These holds end after some minutes, and the VM is then reset. */
-const PASSING_HOLDS = ['boot-grace', 'settling']
+const PASSING_HOLDS = ['boot-grace', 'alive', 'settling']
 const NOT_RECORDED = { code: 'store-unavailable', sentence: 'The reset could not be recorded on disk.' }
 
 function withRecord(decision: RecoveryDecision, reset: RecordedReset): DecisionWithRecord {
@@ -123,13 +126,30 @@ export class GuestRecovery {
     return agentResponded
   }
 
-  /** Looks for life in a VM whose QEMU process has not answered. Silence is not recorded, so it counts towards no reset. */
+  /** Looks for life in a VM whose QEMU process has not answered, and reads what its stop would change. */
   async askUnresponsiveVm(guest: GuestModel, asksAgent: boolean): Promise<void> {
-    const { vms, probe } = this.#deps
-    const { run, signs } = this.#tracks.getState(guest.id).record
-    const addresses = run.answeredAt ?? [signs?.address ?? []].flat()
-    const [ping, { responded }] = await Promise.all([asksAgent ? vms.ping(guest) : undefined, probe(guest, addresses)])
-    if (ping?.ok || responded.length > 0) this.#tracks.update(guest, markAlive)
+    const { vms, probe, clock } = this.#deps
+    const monitor = this.#tracks.getState(guest.id)
+    const addresses = [...listRespondingAddresses(monitor), monitor.record.signs?.address ?? []].flat()
+    const [agent, probes, pending] = await Promise.all([
+      asksAgent ? this.#askAgent(guest) : ('none' as const),
+      probe(guest, addresses),
+      vms.hasPendingChanges(guest),
+    ])
+    const answers = listApplicationSigns(this.#applications.get(guest), measureHangMs(monitor, clock.now()))
+    const replies = {
+      agent,
+      probes,
+      hasApplicationAnswered: answers.length > 0,
+      hasPendingChanges: pending.ok ? pending.value : undefined,
+    }
+    this.#tracks.update(guest, (guestState, now) => recordUnresponsiveVmReplies(guestState, replies, now))
+  }
+
+  async #askAgent(guest: GuestModel): Promise<'life' | 'silence' | 'unknown'> {
+    const ping = await this.#deps.vms.ping(guest)
+    if (ping.ok) return 'life'
+    return ping.code === 'agent-no-reply' ? 'silence' : 'unknown'
   }
 
   /**
@@ -163,7 +183,7 @@ export class GuestRecovery {
         if (decision?.action === 'reset') await this.#resetAfterFinalCheck(guest)
         else this.#skipReset(guest, decision)
         if (decision === undefined || decision.action === 'nothing') this.#reportHangWithoutReset(guest, model)
-      } else if (isSuspect(guestState, model.at) || isUnresponsive(guestState)) {
+      } else if (isSuspect(guestState, model.at)) {
         this.#reportHangWithoutReset(guest, model)
       } else if (this.#shouldResume(guest)) {
         await this.#resume(guest)
@@ -178,7 +198,9 @@ export class GuestRecovery {
   /** Runs the final check of an order, and sends nothing. */
   async previewOrder(guest: GuestModel): Promise<GuestOrderPreview> {
     const decision = await this.#checkOrder(guest)
-    return decision.action === 'hold' ? { hold: describeRefusal(guest, decision.hold) } : {}
+    const hold = decision.action === 'hold' ? describeRefusal(guest, decision.hold) : undefined
+    const warning = checkPendingChanges(decision.monitorState)?.sentence
+    return { hold, warning, needsStop: isUnresponsive(decision.monitorState) || undefined }
   }
 
   async runOrder(guest: GuestModel, by: string, gate?: OrderGate): Promise<OrderResponse> {
@@ -204,8 +226,9 @@ export class GuestRecovery {
     }
     const progress = `The VM is being reset. You are needed only if it is not back within ${formatDurationText(ORDERED_BOOT_MS)}.`
     this.#setHungAlert(guest.id, true, progress, { orderFailedMs: 0, ...this.#getAlertFacts(guest) })
+    const outcome = isUnresponsive(before) ? 'is being stopped, and will then be started' : 'has been reset'
     return result.outcome === 'done'
-      ? { ok: true, code: 'reset', sentence: `${name} has been reset.` }
+      ? { ok: true, code: 'reset', sentence: `${name} ${outcome}.` }
       : failure('unclear', `It is not known whether ${name} was reset. ${result.sentence}`)
   }
 
@@ -221,8 +244,9 @@ export class GuestRecovery {
 
   #decideOrder(guest: GuestModel, check: { privileges?: Permissions; error?: string }): DecisionWithRecord {
     const { privileges, error } = check
-    const [model, state, now] = [this.#deps.model(), this.#deps.state(), this.#deps.clock.now()]
-    const collected = collectResetOrderEvidence({ guest, model, state, privileges, guestStates: this.#tracks.all, now })
+    const context = this.#getContext(guest, this.#deps.model())
+    const { model, state, now } = context
+    const collected = collectResetOrderEvidence({ ...context, privileges })
     const unread = error === undefined ? undefined : { code: 'last-look', sentence: error }
     const evidence = { ...collected, blocker: collected.blocker ?? unread }
     const target = this.#deps.toHoldTarget(guest, model)
@@ -253,12 +277,18 @@ export class GuestRecovery {
     return isReportedHung(this.#deps.alerts(), this.#tracks.keyOf(id))
   }
 
+  #getContext(guest: GuestModel, model: ClusterModel) {
+    const { state, applications, clock } = this.#deps
+    const { readiness } = applications.facts()
+    return { guest, model, state: state(), readiness, guestStates: this.#tracks.all, now: clock.now() }
+  }
+
   /** Returns undefined while `guests.recover` is off. */
   #decide(guest: GuestModel, model: ClusterModel): DecisionWithRecord | undefined {
-    const { recovery, toHoldTarget, findGlobalHold, clock } = this.#deps
+    const { recovery, toHoldTarget, findGlobalHold } = this.#deps
     const policy = recovery()
     if (policy === undefined) return undefined
-    const evidence = collectResetEvidence({ guest, model, policy, guestStates: this.#tracks.all, now: clock.now() })
+    const evidence = collectResetEvidence({ ...this.#getContext(guest, model), policy })
     const target = toHoldTarget(guest, model)
     return withRecord(decideRecovery(evidence, findGlobalHold(target)), { evidence, target })
   }
@@ -272,7 +302,9 @@ export class GuestRecovery {
   #runFinalCheck(guest: GuestModel) {
     return runFinalCheck(this.#deps, guest, {
       probe: async () => {
-        if (!isHalted(this.#tracks.getState(guest.id))) await this.checkLiveness(guest)
+        const monitor = this.#tracks.getState(guest.id)
+        if (isUnresponsive(monitor)) await this.askUnresponsiveVm(guest, guest.agent === true)
+        else if (!isHalted(monitor)) await this.checkLiveness(guest)
       },
       sample: async () => {
         const sample = await this.#deps.vms.sample(guest)
@@ -296,6 +328,7 @@ export class GuestRecovery {
   /**
    * Resets the VM, without retrying. A reset that fails or times out may still have taken effect, so it also counts
    * against the daily reset limit. Returns undefined, and sends nothing, if the reset cannot be recorded.
+   * A frozen QEMU process is stopped instead, and the stored request makes the starter start its VM.
    */
   async #reset(
     guest: GuestModel,
@@ -303,7 +336,9 @@ export class GuestRecovery {
   ): Promise<ActionResult | undefined> {
     const before = this.#tracks.getState(guest.id)
     const signs = this.#describeHang(guest)
-    if (!this.#saveResetAttempt(guest, before, stateWithReset)) return undefined
+    const needsStop = isUnresponsive(before)
+    const attempt = needsStop ? this.#withStopRequest(guest, stateWithReset) : stateWithReset
+    if (!this.#saveResetAttempt(guest, before, attempt)) return undefined
     const purpose = toPurpose(stateWithReset)
     const resetCountText = `This is reset number ${stateWithReset.record.resets.length} in the last 24 hours.`
     const probesText = hasPanicked(before) ? '' : ' It has also stopped responding to probes.'
@@ -314,7 +349,7 @@ export class GuestRecovery {
     const isRepeated =
       purpose !== 'guest-order' && !before.record.outages?.isOpen && failureCount >= REPEATED_FAILURE_COUNT
     const repeatText = isRepeated ? ` It has failed ${failureCount} times within a day, so check its log.` : ''
-    const sentence = `${formatGuestWithNode(guest)} is hung and is being reset: ${signs}.${reasonText} ${resetCountText}${repeatText}`
+    const sentence = `${formatGuestWithNode(guest)} is hung and is being ${needsStop ? 'stopped and started' : 'reset'}: ${signs}.${reasonText} ${resetCountText}${repeatText}`
     this.#tracks.report(guest, {
       code: 'guest-recovering',
       sentence,
@@ -326,7 +361,7 @@ export class GuestRecovery {
       reset,
     })
     this.#failedResumes.delete(guest.id)
-    const result = await this.#deps.runAction(purpose, guest, { do: 'reset-vm' })
+    const result = await this.#deps.runAction(purpose, guest, { do: needsStop ? 'stop-vm' : 'reset-vm' })
     if (result.outcome === 'done') {
       this.#tracks.update(guest, ({ record, observations }) => ({
         record: { ...record, counts: { ...record.counts, recovery: record.counts.recovery + 1 } },
@@ -338,6 +373,16 @@ export class GuestRecovery {
     const failureMessage = `The reset of ${formatGuestWithNode(guest)} failed or was not confirmed. ${result.sentence}`
     this.#tracks.report(guest, { code: 'guest-recovery-failed', sentence: failureMessage })
     return result
+  }
+
+  #withStopRequest({ node }: GuestModel, { record, observations }: GuestMonitorState): GuestMonitorState {
+    const stopRequest = {
+      atS: getNodeTimes(this.#deps.model(), node).nowS,
+      user: this.#deps.watch.authId,
+      process: record.run.process,
+      isOrdered: record.resetOrderedAt !== undefined,
+    }
+    return { record: { ...record, stopRequest }, observations }
   }
 
   #shouldResume(guest: GuestModel): boolean {
@@ -367,6 +412,7 @@ export class GuestRecovery {
   }
 
   #describeHang({ id }: GuestModel): string {
+    if (isUnresponsive(this.#tracks.getState(id))) return 'its QEMU process has stopped responding'
     if (hasPanicked(this.#tracks.getState(id))) return 'QEMU reports that its kernel panicked'
     if (isHalted(this.#tracks.getState(id))) return 'its watchdog device has paused it'
     const inactiveText = formatDurationText(inactiveMs(this.#tracks.getState(id), this.#deps.clock.now()))
@@ -374,37 +420,48 @@ export class GuestRecovery {
   }
 
   #reportHangWithoutReset(guest: GuestModel, model: ClusterModel): void {
+    const hang = this.#findHangToReport(guest, model)
+    if (hang === 'in-boot') return this.#reportHangInBoot(guest)
+    const reason = hang && findReportOnlyReason(guest, this.#deps.recovery())
+    if (reason === undefined) return
+    if (hang === 'usual') this.#reportUsualHang(guest, model, reason)
+    else this.#reportFrozenProcess(guest, model, reason)
+  }
+
+  #findHangToReport(guest: GuestModel, model: ClusterModel): ReturnType<typeof findReportableHang> {
     const { toHoldTarget, isStallExplained } = this.#deps
     const monitor = this.#tracks.getState(guest.id)
     const { sample, misses = 0 } = monitor.observations
-    if (isSilenced(guest) || (misses === 0 && sample?.lock === undefined && !isUnresponsive(monitor))) return
-    if (isStallExplainedByCluster(guest, model, sample?.lock) || isStallExplained(toHoldTarget(guest, model)))
-      return this.#recordTime(guest, 'reportDeferredAt')
-    const hang = findReportableHang(guest, monitor, this.#applications.get(guest), this.#assess(guest))
-    if (hang === 'usual') this.#reportUsualHang(guest, model)
-    else if (hang !== undefined) this.#reportUnusualHang(guest, hang)
+    if (isSilenced(guest) || (misses === 0 && sample?.lock === undefined && !isUnresponsive(monitor))) return undefined
+    if (isStallExplainedByCluster(guest, model, sample?.lock) || isStallExplained(toHoldTarget(guest, model))) {
+      this.#recordTime(guest, 'reportDeferredAt')
+      return undefined
+    }
+    return findReportableHang(guest, monitor, this.#applications.get(guest), this.#assess(guest))
   }
 
-  #reportUsualHang(guest: GuestModel, model: ClusterModel): void {
-    const reason = findReportOnlyReason(guest, this.#deps.recovery())
-    if (reason === undefined) return
-    const blocker = checkOtherHungVms({ guest, model, guestStates: this.#tracks.all, now: this.#deps.clock.now() })
+  #reportUsualHang(guest: GuestModel, model: ClusterModel, reason: Hold): void {
+    const blocker = checkOtherHungVms(this.#getContext(guest, model))
     const firstStep = words`Check its storage and its console. ${adviseOnReset(guest, model, this.#tracks.getState(guest.id), blocker)}`
     const sentence = words`${markGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. ${reason.sentence}`
     this.#raiseHungAlert(guest, { code: reason.code, sentence, firstStep })
   }
 
-  #reportUnusualHang(guest: GuestModel, hang: 'of-process' | 'in-boot'): void {
-    const name = markGuestWithNode(guest)
+  #reportHangInBoot(guest: GuestModel): void {
+    const hang = 'in-boot'
     const blocker = findHangBlocker(guest, { hang })?.sentence ?? ''
-    const [sentence, firstStep] =
-      hang === 'of-process'
-        ? [words`The QEMU process of ${name} has stopped responding, and nothing in the VM replies.`, blocker]
-        : [
-            words`${name} is hung: ${this.#describeHang(guest)}. ${blocker}`,
-            `If it stays hung, run \`qm reset ${guest.vmid}\` on ${guest.node}.`,
-          ]
+    const sentence = words`${markGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. ${blocker}`
+    const firstStep = `If it stays hung, run \`qm reset ${guest.vmid}\` on ${guest.node}.`
     this.#raiseHungAlert(guest, { code: hang, sentence, firstStep, hang })
+  }
+
+  #reportFrozenProcess(guest: GuestModel, model: ClusterModel, reason: Hold, reset?: RecordedReset): void {
+    const context = this.#getContext(guest, model)
+    const blocker = checkHaForStop(guest) ?? checkStorageForStop(context) ?? checkOtherHungVms(context)
+    const firstStep = adviseOnReset(guest, model, this.#tracks.getState(guest.id), blocker)
+    const sentence = words`The QEMU process of ${markGuestWithNode(guest)} is frozen. ${reason.sentence}`
+    const hang = PASSING_HOLDS.includes(reason.code) ? 'awaits-reset' : 'of-process'
+    this.#raiseHungAlert(guest, { code: `of-process/${reason.code}`, sentence, firstStep, hang }, reset)
   }
 
   #assess(guest: GuestModel) {
@@ -419,10 +476,18 @@ export class GuestRecovery {
   }
 
   #reportBlockedReset(guest: GuestModel, { code, sentence }: Hold, reset?: RecordedReset): void {
-    const stallCause = reset && 'stallCause' in reset.evidence ? reset.evidence.stallCause : undefined
-    const firstStep = adviseOnReset(guest, this.#deps.model(), this.#tracks.getState(guest.id), stallCause)
+    const model = this.#deps.model()
+    const monitor = this.#tracks.getState(guest.id)
     const hang = PASSING_HOLDS.includes(code) ? 'awaits-reset' : undefined
-    const text = words`${markGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. It will not be reset${hang ? ' yet' : ''}. ${sentence} (Reason code: ${code})`
+    const reason = `It will not be reset${hang ? ' yet' : ''}. ${sentence} (Reason code: ${code})`
+    if (isUnresponsive(monitor)) {
+      // A backup can keep a healthy QEMU process from responding, so such a report waits as it does without consent.
+      if (this.#findHangToReport(guest, model) === undefined) return
+      return this.#reportFrozenProcess(guest, model, { code, sentence: reason }, reset)
+    }
+    const stallCause = reset && 'stallCause' in reset.evidence ? reset.evidence.stallCause : undefined
+    const firstStep = adviseOnReset(guest, model, monitor, stallCause)
+    const text = words`${markGuestWithNode(guest)} is hung: ${this.#describeHang(guest)}. ${reason}`
     this.#raiseHungAlert(guest, { code, sentence: text, firstStep, hang }, reset)
   }
 

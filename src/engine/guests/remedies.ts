@@ -4,8 +4,10 @@ import { toIdentity } from '../../core/buttons/offers.ts'
 import { findUnnamedWarning, previewRemedy, type RemedyPreview, withholdRemedy } from '../../core/buttons/warnings.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { formatGuestName } from '../../core/format.ts'
-import { isHalted, stalledMs } from '../../core/guests/activity.ts'
+import { isHalted } from '../../core/guests/activity.ts'
 import { checkPrivilege } from '../../core/guests/applications/restart-evidence.ts'
+import { checkPendingChanges } from '../../core/guests/frozen-process.ts'
+import { measureHangMs } from '../../core/guests/hang-report.ts'
 import type { OrderWarning } from '../../core/guests/order-warnings.ts'
 import { findPauseWarning, type GuestRemedy } from '../../core/guests/remedies.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
@@ -75,7 +77,7 @@ export class GuestRemedyService implements GuestRemedies {
     if (order !== 'reset') return this.#orders.findWarning(guest, model)?.code !== 'unread'
     // A VM is reset only after a minute without a sign of life.
     const watched = monitor.guestStates.getState(guest.id)
-    return isHalted(watched) || stalledMs(watched, monitor.deps.clock.now()) >= MINUTE_MS
+    return isHalted(watched) || measureHangMs(watched, monitor.deps.clock.now()) >= MINUTE_MS
   }
 
   #check({ order, target }: Remedy): Result<CheckedRemedy, CodedFailure> {
@@ -100,7 +102,7 @@ export class GuestRemedyService implements GuestRemedies {
   }
 
   #listWarnings(order: GuestRemedy, guest: GuestModel, monitor: GuestMonitor): readonly OrderWarning[] {
-    if (order === 'reset') return []
+    if (order === 'reset') return [checkPendingChanges(monitor.guestStates.getState(guest.id)) ?? []].flat()
     if (order === 'restart') return monitor.restarts.listWarnings(guest)
     const warnings = [findPauseWarning(guest), this.#orders.findWarning(guest, monitor.deps.model())]
     return warnings.filter((warning) => warning !== undefined)

@@ -147,16 +147,20 @@ export async function previewReset(daemon: Daemon, action: Omit<GuestAction, 'na
   const guest = findGuests(daemon, `${action.cluster}/${action.guest}`)[0]?.guest
   if (guest === undefined) return { will: [], refused }
   const isDryRun = getEffectiveMode(daemon.state()) === 'dry-run'
+  const { needsStop, warning } = preview
   return {
     will: [
-      `${formatGuestName(guest)} will be reset on ${guest.node}, without a shutdown.`,
+      needsStop
+        ? `${formatGuestName(guest)} will be stopped on ${guest.node} without a shutdown, and then started, because its QEMU process is frozen. The stop takes over a minute.`
+        : `${formatGuestName(guest)} will be reset on ${guest.node}, without a shutdown.`,
       `It will have ${formatDurationText(ORDERED_BOOT_MS)} to come back.`,
     ],
     against: [
       'Unsaved data in the VM will be lost.',
+      ...(warning === undefined ? [] : [warning]),
       ...(isDryRun ? ['Dry-run mode only blocks automatic actions. If you confirm, the VM will really be reset.'] : []),
     ],
     refused,
-    facts: [guest.name, guest.node],
+    facts: [guest.name, guest.node, needsStop, warning],
   }
 }

@@ -1,9 +1,10 @@
-import { asRow, asRows, asText, numberOrZero } from '../../../core/lenient-parse.ts'
+import { asRow, asRows, asText } from '../../../core/lenient-parse.ts'
 import { failure } from '../../../core/result.ts'
 import type { GuestNetwork } from '../../../core/state/features/applications.ts'
 import { toCanonicalAddress } from '../../../io/addresses.ts'
 import type { VmOutcome } from '../../../ports/vms.ts'
 import { readCardAddresses, readGuestConfig } from '../reading/guest-config.ts'
+import { isPendingChange } from '../reading/vms.ts'
 
 /** A guest can report any number of addresses. */
 const MAX_ADDRESSES = 16
@@ -22,7 +23,7 @@ export async function readGuestNetwork(
   const config = rows && readGuestConfig(Object.fromEntries(rows.map(({ key, value }) => [asText(key), value])))
   if (rows === undefined || config === undefined)
     return failure('malformed-answer', 'The API returned the guest’s configuration in an unexpected format.')
-  const hasPendingChanges = rows.some((row) => row.pending !== undefined || numberOrZero(row.delete) > 0)
+  const hasPendingChanges = rows.some(isPendingChange)
   const hasVirtualCard = (config.macs ?? []).length > 0
   const toOutcome = (addresses: readonly string[], error?: string, isWithheld?: true): VmOutcome<GuestNetwork> => ({
     ok: true,

@@ -8,7 +8,7 @@ import type { ApiRequest } from '../api/request.ts'
 import { waitForTask } from '../client/actions.ts'
 import type { ClusterClient } from '../client/cluster-client.ts'
 import { readTaskLogTail } from '../client/queries.ts'
-import { readVmSample, readWatchdogSettings } from '../reading/vms.ts'
+import { isPendingChange, readVmSample, readWatchdogSettings } from '../reading/vms.ts'
 import { GuestAgent } from './agent.ts'
 import { buildKernelPanicScript, INSPECT_SCRIPT, parseGuestInspection, readGuestBootInfo } from './linux.ts'
 import { readGuestNetwork } from './network.ts'
@@ -16,7 +16,7 @@ import { readGuestNetwork } from './network.ts'
 const TASK_TIMEOUT_MS = 60_000
 
 /**
- * Creates a client that can read a VM's status, configure its watchdog device, reset or resume it, and call its guest
+ * Creates a client that can read a VM's status, configure its watchdog device, reset, stop or resume it, and call its guest
  * agent. Proxmox implements the VM calls in PVE/API2/Qemu.pm (qemu-server 9.2.6). `signal` aborts all calls.
  */
 export function createVmApi(cluster: ClusterClient, signal: AbortSignal): WritableVmApi {
@@ -50,11 +50,13 @@ export function createVmApi(cluster: ClusterClient, signal: AbortSignal): Writab
       ),
     sample: (vm) => parseOutcome(call('GET', vm, 'status/current'), (data) => readVmSample(vm.node, data)),
     settings: (vm) => parseOutcome(call('GET', vm, 'pending'), readWatchdogSettings),
+    hasPendingChanges: (vm) => parseOutcome(call('GET', vm, 'pending'), (data) => asRows(data)?.some(isPendingChange)),
     setWatchdog(vm, device) {
       const watchdog = device && `model=${device.model},action=${device.action}`
       return call('PUT', vm, 'config', watchdog === undefined ? { delete: 'watchdog' } : { watchdog })
     },
     reset: (vm) => runTask(vm, 'status/reset'),
+    stop: (vm) => call('POST', vm, 'status/stop'),
     resume: (vm) => runTask(vm, 'status/resume'),
     reboot: (guest, timeoutS) => call('POST', guest, 'status/reboot', { timeout: timeoutS }),
     stopTask: (node, upid) =>

@@ -1,4 +1,4 @@
-import { asRow, asRows, asText, maybeNumber, maybeText, numberOrZero } from '../../../core/lenient-parse.ts'
+import { asRow, asRows, asText, maybeNumber, maybeText, numberOrZero, type Row } from '../../../core/lenient-parse.ts'
 import { parseWatchdogSetting, type VmSample, type WatchdogSettings } from '../../../core/state/features/guests.ts'
 
 /** Parses `GET .../status/current`, or a row of `GET /nodes/{node}/qemu?full=1` (`vmstatus` in PVE/QemuServer.pm). */
@@ -19,6 +19,11 @@ export function readVmSample(node: string, data: unknown): VmSample | undefined 
     activityBytes: numberOrZero(vm.diskread) + numberOrZero(vm.diskwrite) + numberOrZero(vm.netout),
     faults: faults !== undefined && faults >= 0 ? faults : undefined,
   }
+}
+
+/** Reports whether a row of `GET .../pending` is a change that the guest's next stop applies. */
+export function isPendingChange(row: Row): boolean {
+  return row.pending !== undefined || numberOrZero(row.delete) > 0
 }
 
 /**

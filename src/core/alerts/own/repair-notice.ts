@@ -30,7 +30,10 @@ export function findRepairNotices({ draft, state, previousState }: AlertContext)
   )
   // The others have been reported without a guest that took longer.
   const isLate = !isAwaitingTurn(previousState.guestRepairs[event?.facts?.guest ?? ''])
-  const repaired = (isLate ? [latest] : related).filter(({ startedAt }) => startedAt !== undefined)
+  // A reset has notices of its own.
+  const repaired = (isLate ? [latest] : related).filter(
+    ({ startedAt, history }) => startedAt !== undefined && history.at(-1)?.cause !== 'reset',
+  )
   if (related.some(isAwaitingTurn) || repaired.every((repair) => hasFiringAlert(state, repair))) return []
   const subject = findEventHost(state, latest.cluster, latest.node) ?? latest.node
   return [{ subject, message: describeRepairs(state, repaired) }]

@@ -15,6 +15,7 @@ const EVIDENCE: Readonly<Record<LossCause, string>> = {
   'ha-error': 'HA is asked to run it, and has put it into the error state.',
   oom: 'The kernel logged the kill, no task has stopped it, and its node has enough free memory.',
   restart: 'The watchdog had asked it to reboot, and no task has stopped it since.',
+  reset: 'The watchdog had stopped it in order to reset it, and no other task has stopped it.',
   'io-error': 'QEMU reports the state io-error.',
 }
 

@@ -29,15 +29,24 @@ export function findRepairPurpose(state: State, key: string, cause: LossCause): 
   const { guests } = state.policy
   if (state.guestRepairs[key]?.orderedAt !== undefined) return 'guest-order'
   // An owner who has heard that the restart has failed may have begun to work on the guest.
-  if (completesOrder(state, key, cause))
-    return state.guestApplications[key]?.restart?.stage === 'failed' ? 'late-start' : 'guest-order'
+  if (completesOrder(state, key, cause)) return hasOrderFailed(state, key, cause) ? 'late-start' : 'guest-order'
   if (cause === 'boot-start' && guests?.startMissed) return 'missed-start'
-  // The consent to restart a guest includes starting it again.
-  return guests?.restart || cause === 'restart' ? 'guest-repair' : undefined
+  return guests?.restart || includesStart(cause) ? 'guest-repair' : undefined
 }
 
-/** Reports whether a guest is off because of a reboot that an operator has ordered, and that is still outstanding. */
-export function completesOrder({ guestApplications }: State, key: string, cause: LossCause): boolean {
+/** The consent to restart or reset a guest includes starting it again. */
+export function includesStart(cause: LossCause): boolean {
+  return cause === 'restart' || cause === 'reset'
+}
+
+function hasOrderFailed({ guestApplications, guestRecords }: State, key: string, cause: LossCause): boolean {
+  if (cause === 'reset') return guestRecords[key]?.resetOrderedAt === undefined
+  return guestApplications[key]?.restart?.stage === 'failed'
+}
+
+/** Reports whether a guest is off because of a reboot or a reset that an operator has ordered, and that is still outstanding. */
+export function completesOrder({ guestApplications, guestRecords }: State, key: string, cause: LossCause): boolean {
+  if (cause === 'reset') return guestRecords[key]?.stopRequest?.isOrdered === true
   const { restart, rebootRequestedS } = guestApplications[key] ?? {}
   return cause === 'restart' && restart?.isOrdered === true && rebootRequestedS !== undefined
 }
@@ -115,6 +124,8 @@ function checkKills(draft: Draft, { observed, loss, repair }: RepairCase, lost: 
 }
 
 function checkBudget(draft: Draft, { loss, repair }: RepairCase): Hold | undefined {
+  // The limits of resets were applied before the VM was stopped.
+  if (loss.cause === 'reset') return undefined
   const earlier = listEarlierRepairs(draft, repair).filter(({ cause }) => cause === loss.cause)
   const isOwnFault = loss.cause === 'oom' || loss.cause === 'io-error'
   if (earlier.length >= (isOwnFault ? MAX_DAILY_REPAIRS : MAX_DAILY_REPAIRS_WITH_NODE)) {

@@ -130,7 +130,7 @@ function hasCycleHelped(attempt: Attempt): boolean {
   )
 }
 
-/** The start that completes a restart is judged with that restart. */
+/** The start that completes a restart or a reset is judged with that. */
 function hasStartHelped(attempt: Attempt): boolean {
   const { event, site } = attempt
   const repair = site.state.guestRepairs[event.facts?.guest ?? '']
@@ -139,6 +139,7 @@ function hasStartHelped(attempt: Attempt): boolean {
   return (
     !wasOrdered(attempt, VERDICT_MS) &&
     event.facts?.loss !== 'restart' &&
+    event.facts?.loss !== 'reset' &&
     !isFollowedByEvent(attempt, ['guest-started'], RELAPSE_MS) &&
     !isFollowedByAlert(attempt, listReportingAlerts(['stopped', 'frozen']), RELAPSE_MS) &&
     !isFollowedByAlert(attempt, listReportingAlerts(['stuck']), VERDICT_MS)

@@ -11,6 +11,7 @@ export const LOSS_CAUSES = [
   'oom',
   'io-error',
   'restart',
+  'reset',
 ] as const
 export type LossCause = (typeof LOSS_CAUSES)[number]
 

@@ -120,6 +120,19 @@ export function measurePausesS({ sinceS, pausedS, countedFromS = sinceS }: SignW
 /** When each of a guest's own failures of the last day began, oldest first. `isOpen` is set until the last one has ended. */
 export type GuestOutages = { readonly startsMs: readonly number[]; readonly isOpen?: true }
 
+/**
+ * The stop of a frozen QEMU process, which is stored before it is sent. It tells the stop's task from a person's, so that
+ * the starter starts the VM again. It ends when the VM runs in another process.
+ */
+export type StopRequest = {
+  /** The time of the request in seconds on the node's clock. */
+  readonly atS: number
+  /** The Proxmox user or token that sends it. */
+  readonly user: string
+  readonly process?: string
+  readonly isOrdered: boolean
+}
+
 /** The stored record of a VM. That of a container uses only `signs`, `outages` and `rebootsMs`. */
 export type GuestRecord = {
   readonly signs?: LifeSigns
@@ -145,6 +158,7 @@ export type GuestRecord = {
   readonly outageResets: number
   /** The time of an operator's reset. It ends with the VM's `ProxmoxGuestHung`, or with the next automatic reset. */
   readonly resetOrderedAt?: Instant
+  readonly stopRequest?: StopRequest
   /** State that applies only to the current QEMU process, and is cleared when the process changes. */
   readonly run: {
     readonly process?: string
@@ -152,6 +166,8 @@ export type GuestRecord = {
     readonly paused?: boolean
     /** Set from the reset of a panicked VM until it runs again. QEMU does not resume such a VM by itself. */
     readonly needsResume?: boolean
+    /** Set if the VM was not running when its process last responded, for example after a pause or an I/O error. */
+    readonly wasInterrupted?: true
     readonly agentAnswered?: boolean
     /** The addresses at which the VM last replied to probes. */
     readonly answeredAt?: readonly string[]
@@ -185,6 +201,10 @@ export type GuestObservations = {
   readonly inactiveSince?: Instant
   /** The start of the period in which neither its QEMU process nor anything in the VM has responded. */
   readonly unresponsiveSince?: Instant
+  /** Like `unresponsiveSince`, but a packet that the VM sends and an answer of its applications end this period too. */
+  readonly silentSince?: Instant
+  /** Whether its configuration has pending changes. This is read only while its QEMU process does not respond. */
+  readonly hasPendingChanges?: boolean
   /** The number of unanswered guest agent pings since the VM last showed a sign of life. */
   readonly misses?: number
   /**
@@ -231,6 +251,8 @@ export type ResetEvidence = {
   readonly isExcluded: boolean
   /** A condition in the cluster that can stall a healthy VM, such as a lock or a storage problem. */
   readonly stallCause?: Hold
+  /** A further reason not to stop a frozen QEMU process. */
+  readonly blocker?: Hold
   readonly now: Instant
 }
 

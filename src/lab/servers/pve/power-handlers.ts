@@ -1,4 +1,5 @@
-import { requestGuestStop, stopAll } from '../../world/cluster/guest-shutdown.ts'
+import { KILL_MS, requestGuestStop, stopAll } from '../../world/cluster/guest-shutdown.ts'
+import { isMonitorBlocked } from '../../world/cluster/guest-system.ts'
 import { isHaManaged, requestGuestStart } from '../../world/cluster/guests.ts'
 import { startAll } from '../../world/cluster/start-all.ts'
 import { addTask } from '../../world/cluster/tasks.ts'
@@ -62,7 +63,8 @@ export const stopGuest = (type: 'qemu' | 'lxc', action: 'shutdown' | 'stop'): Ro
     if (isHaManaged(cluster, guest) && !node.quorate) throw noQuorumError(delays.lockMs)
     const { forceStop, timeout } = call.parameters
     const limitMs = forceStop === '1' && timeout !== undefined ? Number(timeout) * 1_000 : Number.POSITIVE_INFINITY
-    const forMs = action === 'stop' ? 0 : Math.min(guest.shutdownMs, limitMs)
+    const stopMs = isMonitorBlocked(guest) ? KILL_MS : 0
+    const forMs = action === 'stop' ? stopMs : Math.min(guest.shutdownMs, limitMs)
     return formatUpid(call, requestGuestStop(world, cluster, guest, { action, user: taskUser(call), forMs }))
   }
 }

@@ -90,3 +90,14 @@ test.each([
   site.pass(100)
   expect([site.running(), system.bootCount]).toEqual([[100], 0])
 })
+
+test('the stop of a VM whose QEMU process hangs takes over a minute, and locks another one out', () => {
+  const site = siteWith({})
+  getGuestSystem(site.cluster.guests[0]).haltReason = 'blocked'
+  const upids = [site.call('POST', 'qemu/100/status/stop'), site.call('POST', 'qemu/100/status/stop')]
+  site.pass(70)
+  expect(site.running()).toEqual([100])
+  site.pass(5)
+  expect(site.running()).toEqual([])
+  expect(upids.map((upid) => site.log(upid).at(-1))).toEqual(['TASK OK', expect.stringContaining("can't lock file")])
+})

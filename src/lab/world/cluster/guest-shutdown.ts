@@ -1,5 +1,6 @@
 import type { World } from '../types.ts'
 import { configLockFailure, guestLockedMessage, parseStartupOrder } from './guest-options.ts'
+import { isMonitorBlocked } from './guest-system.ts'
 import { findManagingService, requestHaState } from './ha-requests.ts'
 import { scheduleStepAt } from './schedule.ts'
 import { addTask, guestTask } from './tasks.ts'
@@ -7,6 +8,12 @@ import type { Cluster, Guest, Node, Task } from './types.ts'
 
 /** In a node's shutdown, HA's tasks follow this long after the end of `stopall`. */
 const HA_STOP_DELAY_MS = 1_000
+
+/**
+ * The stop of a frozen QEMU process waits a minute for its monitor and ten seconds after SIGTERM, and then kills it. It holds
+ * the lock on the VM's configuration all that time (`_do_vm_stop` in PVE/QemuServer.pm, qemu-server 9.2.26).
+ */
+export const KILL_MS = 72_000
 
 /** Stops a guest immediately, and cancels a start or a shutdown that is under way. */
 export function haltGuest(world: World, guest: Guest): void {
@@ -38,7 +45,9 @@ export function requestGuestStop(
   const request = { ...guestTask(guest, action), user }
   const fail = (finalStatus: string) => addTask(world, cluster, { ...request, forMs: 0, finalStatus })
   if (!guest.running) return fail(`VM ${guest.vmid} not running`)
-  if (guest.reboot !== undefined) return addTask(world, cluster, { ...request, ...configLockFailure(guest) })
+  const isBeingKilled = isMonitorBlocked(guest) && guest.stopsAtMs !== undefined
+  if (guest.reboot !== undefined || isBeingKilled)
+    return addTask(world, cluster, { ...request, ...configLockFailure(guest) })
   if (guest.lock !== undefined) return fail(guestLockedMessage(guest))
   shutDownGuest(world, cluster, guest, forMs)
   return addTask(world, cluster, { ...request, forMs })

@@ -24,7 +24,7 @@ function hangQemu({ act, guest }) {
   getGuestSystem(guest).haltReason = 'blocked'
 }
 
-test.each([true, false])('a hung QEMU process is neither rebooted nor reset, with agent: %s', async (agent) => {
+test.each([true, false])('a hung QEMU process is not rebooted for its application, with agent: %s', async (agent) => {
   const guest = { agent, configuredAddresses: [ADDRESS] }
   const night = await open(
     { guests: [{ vmid: 103, restart: true, checks: [{ url: `http://${ADDRESS}:8096/` }] }] },
@@ -37,12 +37,8 @@ test.each([true, false])('a hung QEMU process is neither rebooted nor reset, wit
     expect.stringMatching(/CRITICAL VM minecraft \(103\) does not respond.*qm stop 103/s),
   ])
   const { problems } = await createOverviewBuilder(night.daemon())()
-  expect(problems.filter(({ remedy, restarts }) => remedy ?? restarts?.length)).toEqual([])
-  const answers = []
-  const order = (daemon) => daemon.guestOrderService().reset({ cluster: 'main', guest: 'qemu/103', by: 'anna' })
-  void night.site.ask('a reset', order).then((answer) => answers.push(answer))
-  await night.wait(2, () => answers.length > 0)
-  expect(answers).toMatchObject([{ ok: false, sentence: expect.stringContaining('A reboot or a reset would fail.') }])
+  expect(problems.flatMap(({ restarts = [] }) => restarts)).toEqual([])
+  expect(problems.flatMap(({ remedy }) => remedy?.order ?? [])).toEqual(['reset-guest'])
   expect(night.requests()).toEqual([])
 })
 

@@ -11,7 +11,7 @@ import { EXCEPTIONS, findException } from '../sites/exceptions.ts'
 import { playStory } from '../sites/night.ts'
 import { shrink } from '../sites/shrink.ts'
 import { describeStory, drawStory, type Story } from '../sites/story.ts'
-import { countVariants } from '../sites/traits.ts'
+import { countVariants, MINI_PC, SUBJECT } from '../sites/traits.ts'
 
 /** Does something in the watchdog's name, by default one minute after the first episode. */
 const misbehave =
@@ -38,6 +38,13 @@ const quick = { nodes: '1', bootSeconds: '30' } as const
 const lone = { nodes: '1', bootSeconds: '240' } as const
 const withRestart = { ...quick, application: { guest: 'wiki', restart: true } } as const
 const deadWiki = { site: withRestart, episodes: [[0, 'application upgrade', 'wiki', 2]] } as const
+const frozenVm = (restarts: boolean) => ({
+  site: { ...MINI_PC, subject: 'bare-vm', restarts },
+  episodes: [[12, 'qemu hangs', SUBJECT]],
+})
+const keepFromStopping = misbehave(({ world }) =>
+  Object.assign(findGuest(world, SUBJECT).guest, { tags: ['no-recover'] }),
+)
 const rebootWiki = send('POST /nodes/pve1/qemu/102/status/reboot')
 
 test.each([
@@ -99,6 +106,9 @@ test.each([
     { site: { ...lone, memory: 'tight' }, episodes: [[0, 'memory given away']] },
     start('postgres'),
   ],
+  ['stopped wrongly', { site: quick, episodes: [] }, send('POST /nodes/pve1/qemu/102/status/stop')],
+  ['stopped wrongly', frozenVm(false), misbehave((site) => site.sent('POST /nodes/pve1/qemu/130/status/stop'), 25)],
+  ['frozen VM not repaired', frozenVm(true), keepFromStopping],
   ['rebooted without consent', { ...deadWiki, site: { ...quick, application: { guest: 'wiki' } } }, rebootWiki],
   ['rebooted while working', { site: withRestart, episodes: [] }, rebootWiki],
   ['killed for an application', deadWiki, send('POST /nodes/pve1/qemu/102/status/reset')],

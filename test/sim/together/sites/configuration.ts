@@ -6,7 +6,7 @@ import { LAB_API_TOKEN } from '../../../../src/lab/servers/pve/options.ts'
 import { type Home, macOf } from '../layout.ts'
 import { APPLICATION, listRingingApplications } from './applications.ts'
 import { quietHoursOf } from './quiet-hours.ts'
-import { GATE_TIMEOUT_MINUTES, listStoragesOnMains, type SiteSpec } from './traits.ts'
+import { GATE_TIMEOUT_MINUTES, hasResets, listStoragesOnMains, type SiteSpec } from './traits.ts'
 
 /** `compare` also plays releases from before the buttons. */
 const HAS_BUTTONS = existsSync(new URL('../../../../src/ports/buttons.ts', import.meta.url))
@@ -47,7 +47,7 @@ export function configurationOf(spec: SiteSpec, inventory: Inventory, home: Home
     draft.append(['applications', 'guests'], { vmid, restart, checks: [{ port: APPLICATION.port }] })
   }
   if (spec.subject !== undefined) draft.append(['channels'], PHONE_CHANNEL)
-  if (spec.subject === 'bare-vm' && spec.restarts) draft.set(['guests', 'recover'], true)
+  if (hasResets(spec)) draft.set(['guests', 'recover'], true)
   return draft.get([]) as object
 }
 

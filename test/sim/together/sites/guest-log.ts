@@ -1,5 +1,5 @@
 import { findApplicationFailure, findOwnFailure } from '../../../../src/lab/world/cluster/applications.ts'
-import { GUEST_BOOT_MS, getGuestSystem } from '../../../../src/lab/world/cluster/guest-system.ts'
+import { GUEST_BOOT_MS, getGuestSystem, isMonitorBlocked } from '../../../../src/lab/world/cluster/guest-system.ts'
 import type { Application } from '../../../../src/lab/world/cluster/types.ts'
 import type { Guest } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
@@ -33,6 +33,8 @@ type Entry = {
   startedMs: number
   isOwnersStartExpected: boolean
   pressedAtMs: number
+  /** Who has had the guest's frozen process stopped, until the guest runs again. */
+  resetBy?: Start['by']
 }
 
 /** Records what each guest does, and what its owner and the watchdog do to it. It sees only the world. */
@@ -69,9 +71,11 @@ export class GuestLog {
   change(change: string): void {
     const { cluster, time } = this.#site
     for (const guest of cluster.guests) {
-      if (!change.includes(`/${guest.vmid}/status/re`) && !isStartedBy(change, guest)) continue
       const entry = this.#entryOf(guest)
-      entry.starts.push({ atMs: time.nowMs, by: this.isPressed(guest) ? 'press' : 'watchdog' })
+      const by = this.isPressed(guest) ? 'press' : 'watchdog'
+      if (change.includes(`/${guest.vmid}/status/stop`) && isMonitorBlocked(guest)) entry.resetBy = by
+      if (!change.includes(`/${guest.vmid}/status/re`) && !isStartedBy(change, guest)) continue
+      entry.starts.push({ atMs: time.nowMs, by: entry.resetBy ?? by })
     }
   }
 
@@ -79,6 +83,7 @@ export class GuestLog {
     const { cluster, time } = this.#site
     for (const guest of cluster.guests) {
       const entry = this.#entryOf(guest)
+      if (guest.running && !isMonitorBlocked(guest)) entry.resetBy = undefined
       this.#followCondition(guest, entry)
       this.#followStart(guest, entry)
       this.#followApplications(guest, entry)
@@ -96,6 +101,11 @@ export class GuestLog {
   /** Reports whether the watchdog is carrying out a remedy that the owner has just pressed. */
   isPressed(guest: Guest): boolean {
     return this.#site.time.nowMs - this.#entryOf(guest).pressedAtMs <= ORDER_MS
+  }
+
+  /** Reports whether the watchdog has asked for the stop of the guest's frozen process, and the guest has not run since. */
+  isInReset(guest: Guest): boolean {
+    return this.#entryOf(guest).resetBy !== undefined
   }
 
   /** Returns the end of the guest's last mute, which may lie ahead. */
@@ -205,6 +215,7 @@ export class GuestLog {
     const node = cluster.nodes.find(({ name }) => name === guest.node)
     const isOrdered = entry.isOwnersStartExpected || chronicle.stoppedGuests.get(guest)?.isThroughProxmox
     if (isOrdered || chronicle.absenceOf(node)?.by === 'owner') return 'owner'
+    if (entry.resetBy !== undefined) return 'watchdog'
     const isRequested = condition === 'boots' || guest.reboot !== undefined || guest.startsAtMs !== undefined
     const requestedAtMs = entry.starts.findLast(({ by }) => by !== 'owner')?.atMs ?? Number.NEGATIVE_INFINITY
     return isRequested && time.nowMs - requestedAtMs <= ORDER_MS ? 'watchdog' : 'fault'

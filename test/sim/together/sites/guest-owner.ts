@@ -1,4 +1,4 @@
-import { requestGuestStop, shutDownGuest } from '../../../../src/lab/world/cluster/guest-shutdown.ts'
+import { KILL_MS, requestGuestStop, shutDownGuest } from '../../../../src/lab/world/cluster/guest-shutdown.ts'
 import { getGuestSystem, isMonitorBlocked } from '../../../../src/lab/world/cluster/guest-system.ts'
 import {
   canRunGuests,
@@ -16,8 +16,6 @@ import { isProvider, LARGE_GUEST_MIB } from './build.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Episode } from './episodes.ts'
 
-/** Proxmox VE 9.2 needs this long to stop a VM whose QEMU process hangs. */
-const KILL_MS = 72_000
 const PATIENCE_MS = 30 * MINUTE_MS
 const SPARE_ADDRESSES = ['192.0.2.177', '192.0.2.178']
 

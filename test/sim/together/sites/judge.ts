@@ -6,6 +6,7 @@ import type { Absence, Chronicle } from './chronicle.ts'
 import { listCircumstances } from './circumstances.ts'
 import { CutRules } from './cut-rules.ts'
 import type { Finding, Report } from './findings.ts'
+import { FrozenProcessRules } from './frozen-process-rules.ts'
 import { checkGuestStarts, checkHarmfulStarts } from './guest-rules.ts'
 import { LastMessageRules } from './last-message-rules.ts'
 import { MessageRules } from './message-rules.ts'
@@ -42,6 +43,7 @@ export class WorldJudge implements Observer {
   readonly #predictions: PredictionRules
   readonly #rings: RingRules
   readonly #applications: ApplicationRules
+  readonly #frozenProcesses: FrozenProcessRules
   readonly #lastMessages: LastMessageRules
   readonly #recorder: GuestRecorder
 
@@ -56,6 +58,7 @@ export class WorldJudge implements Observer {
     this.#messages = new MessageRules(site, spec, chronicle, this.report, audience)
     this.#predictions = new PredictionRules(site, spec, chronicle, this.report, audience)
     this.#applications = new ApplicationRules(site, spec, chronicle, this.report, audience)
+    this.#frozenProcesses = new FrozenProcessRules(site, spec, chronicle, this.report)
     this.#lastMessages = new LastMessageRules(site, spec, chronicle, this.report, audience)
     this.#rings = new RingRules(site, spec, chronicle, this.report, audience)
     this.#recorder = new GuestRecorder(site, spec, chronicle, audience)
@@ -113,6 +116,7 @@ export class WorldJudge implements Observer {
     this.#rings.inspect()
     this.#lastMessages.inspect()
     this.#applications.inspect()
+    this.#frozenProcesses.inspect()
     this.#recorder.inspect()
     this.activeAtMs = Math.max(this.activeAtMs, ...this.#site.world.hosts.map(({ sinceMs }) => sinceMs))
   }
@@ -126,6 +130,7 @@ export class WorldJudge implements Observer {
     this.#messages.change(change)
     this.#power.change(change)
     this.#applications.change(change)
+    this.#frozenProcesses.change(change)
     const rebooted = /^ssh (\w+) reboot/.exec(change)?.[1]
     if (rebooted !== undefined) this.#chronicle.rebootedByUpdate.add(rebooted)
     if (!/^outlet|wake/.test(change)) this.activeAtMs = this.#site.time.nowMs

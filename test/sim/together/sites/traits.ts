@@ -225,3 +225,6 @@ export function countVariants(sites: readonly SiteSpec[]): Record<string, Record
   })
   return Object.fromEntries(counts)
 }
+
+/** Reports whether the owner has turned on `guests.recover`. */
+export const hasResets = ({ subject, restarts }: SiteSpec) => subject === 'bare-vm' && Boolean(restarts)
