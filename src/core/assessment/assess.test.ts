@@ -55,6 +55,12 @@ describe('a ring', () => {
     ['waits for a console that was opened in a boot', 'console', awaitedFor(29), [openConsole(25), start(29)]],
     ['waits for half an hour from the owner’s start', 'console', awaitedFor(40), [openConsole(10), start(29)]],
     ['does not count that from a repair', undefined, awaitedFor(40), [openConsole(10), start(29, WATCHDOG)]],
+    [
+      'nor from the start that completes a restart',
+      undefined,
+      awaitedFor(40),
+      [openConsole(10), start(29), { ...start(29.1, WATCHDOG), type: 'qmreboot' }],
+    ],
     ['waits for a console that has just been closed', 'console', hungFor(10), [closedConsole(9, 1.9)]],
     ['does not wait for it after two minutes', undefined, hungFor(10), [closedConsole(9, 2.1)]],
     ['waits for the last of several consoles', 'console', hungFor(10), [openConsole(4), closedConsole(9, 5)]],

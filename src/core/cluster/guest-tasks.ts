@@ -15,6 +15,9 @@ const STOP_TASKS = new Set(
   ['stop', 'shutdown', 'suspend', 'rollback', 'restore', 'destroy'].flatMap((verb) => [`qm${verb}`, `vz${verb}`]),
 )
 
+/** The start that completes a VM's reboot begins this soon after the reboot's task has ended. */
+const REBOOT_START_S = 60
+
 const groupById = memoizeByIdentity((tasks: readonly Task[]) =>
   Map.groupBy(
     tasks.toSorted((a, b) => b.startS - a.startS),
@@ -72,8 +75,15 @@ export function findLastStart(guest: GuestModel, tasks: readonly Task[]): Task |
 
 /** Like `findLastStart`, but leaves out the watchdog's own starts, restarts and resets. */
 export function findOwnersStart(guest: GuestModel, { tasks, authId }: ClusterModel): Task | undefined {
-  const others = tasks.filter((task) => getAuthId(task) !== authId)
+  const ofGuest = tasks.filter((task) => isTaskForGuest(task, guest.vmid))
+  const own = ofGuest.filter((task) => getAuthId(task) === authId)
+  const others = ofGuest.filter((task) => !own.some((each) => each === task || isEndOfReboot(task, each)))
   return findLastStart(guest, others)
+}
+
+/** Whoever has asked for the reboot of a VM, root@pam starts it again in a further task (`qm cleanup`). */
+function isEndOfReboot(start: Task, { type, startS, endS = start.startS }: Task): boolean {
+  return type === 'qmreboot' && isStartTask(start) && startS <= start.startS && start.startS <= endS + REBOOT_START_S
 }
 
 /** Reports whether a stop task was that of a running backup in stop mode, which will start the guest again. */

@@ -183,6 +183,18 @@ test('the announcement of a restart sounds, although the post before it was sile
   expect(announcement.message.isSilent).toBe(false)
 })
 
+test('a restart that has not helped does not prolong the half hour of a console', async () => {
+  const { site, wait, act, levels, requests } = await open({ guests: [{ ...CHECKED, restart: true }] })
+  act('application-die', { survivesRestart: true })
+  await wait(14)
+  expect(requests()).toEqual(['reboot'])
+  startTask(site, 'vncproxy', '103')
+  await wait(14)
+  expect(levels()).not.toContain('CRITICAL')
+  await wait(4)
+  expect(levels()).toContain('CRITICAL')
+})
+
 deepTest('a console that has been open for more than an hour holds no ring', async () => {
   const { site, wait, act, levels } = await open(WATCHED)
   startTask(site, 'vncproxy', '103')
