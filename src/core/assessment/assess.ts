@@ -23,7 +23,7 @@ import {
 export { SUPERSEDED } from './applications.ts'
 export { START_MS } from './condition.ts'
 export { findExplainingTask } from './excuses.ts'
-export { isOwnBoot } from './own-faults.ts'
+export { isOwnBoot, isOwnFault } from './own-faults.ts'
 export { isLetRing, readChoice, ringsIfWatched } from './ringing.ts'
 
 export type AssessedGuest = GuestAssessment & { readonly guest: GuestModel }

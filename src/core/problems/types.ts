@@ -84,6 +84,8 @@ export type ProblemAlert = {
   readonly quiet?: Excuse
   /** The number of its guest's failures within a day, while the latest one lasts. */
   readonly failureCount?: number
+  /** Set while a failure would not count as its guest's own, as under a mute. */
+  readonly isUncounted?: true
   /** When its guest has stopped again, after a start that the alert has outlasted. */
   readonly stoppedAgainMs?: number
   /** Set if a flapping application has stayed down, which makes its alert worse. */

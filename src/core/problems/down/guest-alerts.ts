@@ -1,7 +1,14 @@
 import { findReportedCondition, isApplicationAlert } from '../../alert-catalog/guest-conditions.ts'
 import { isAlert } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
-import { type AssessedGuest, assessGuest, explainDelay, findExcuse, SUPERSEDED } from '../../assessment/assess.ts'
+import {
+  type AssessedGuest,
+  assessGuest,
+  explainDelay,
+  findExcuse,
+  isOwnFault,
+  SUPERSEDED,
+} from '../../assessment/assess.ts'
 import type { GuestAssessment } from '../../assessment/types.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
 import { awaitsGatedStart, findOutlook } from '../../checks/guests/losses.ts'
@@ -17,7 +24,7 @@ import { findAlertGuest, findCheckContext, listAlertGuests } from './site.ts'
 
 type GuestStanding = Pick<
   ProblemAlert,
-  'guestState' | 'downMs' | 'isHeldUp' | 'isBooting' | 'quiet' | 'failureCount' | 'stoppedAgainMs'
+  'guestState' | 'downMs' | 'isHeldUp' | 'isBooting' | 'quiet' | 'failureCount' | 'isUncounted' | 'stoppedAgainMs'
 >
 
 /** With one of these holds, a guest only waits for its turn. */
@@ -33,6 +40,7 @@ export function findAlertStanding(site: Site, labels: Labels, startsMs: number):
     const assessment = assessGuest(guest, context)
     return {
       ...findExcuses(assessment, labels, startsMs),
+      ...(!isOwnFault(guest, assessment, context) && { isUncounted: true }),
       ...findReturn(site, { ...assessment, guest }, context, { labels, startsMs }),
     }
   })

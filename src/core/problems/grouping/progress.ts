@@ -10,7 +10,7 @@ import type { DownRecord } from '../down/types.ts'
 import type { ProblemAlert } from '../types.ts'
 import { alertToCause, assignAlertToCause, type CauseAssignment, findCause, isIntendedStop } from './causes.ts'
 import { findCorrelationRule } from './correlation-rules.ts'
-import { followDowntime } from './downtime.ts'
+import { followDowntime, markUncounted } from './downtime.ts'
 import { describeMissingGuests, type GuestFate, listGuestFates } from './guests.ts'
 import { isOngoing } from './members.ts'
 import { combineOutage, isSameProblem } from './outages.ts'
@@ -140,7 +140,9 @@ export function followProblem(
 ): ProblemRecord {
   const [first] = parts
   const next = first === undefined ? clearCause(site, record, members) : renewCause(site, record, members, first, parts)
-  const downMs = next.cause.downMs ?? findGuestsDownMs(listFailures(next, members))
+  const failures = listFailures(next, members)
+  const downMs = next.cause.downMs ?? findGuestsDownMs(failures)
+  const downtime = followDowntime(site, countQuickFailure(site, record, members), downMs)
   const { down } = toSituation(next, members, site.down?.records ?? [], site.now.wallMs)
   const fates = listGuestFates(site, next.cause)
   const guests = [...fates.map(({ key }) => key), ...listPlanGuests(site, next.cause)]
@@ -151,7 +153,7 @@ export function followProblem(
     ...next,
     applicationNames: names.size === 0 ? undefined : [...names],
     guests: [...new Set([...record.guests, ...guests])],
-    downtime: followDowntime(site, countQuickFailure(site, record, members), downMs),
+    downtime: next.cause.hosts === undefined ? markUncounted(record.downtime, downtime, failures) : downtime,
     downEndsMs: followDownEnds(site, record, down, fates),
   }
 }

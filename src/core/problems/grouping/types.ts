@@ -148,6 +148,8 @@ export type Downtime = {
   readonly endedMs?: number
   /** The failures of the last day, including the current one. */
   readonly failuresMs: readonly number[]
+  /** Those of them that were not a guest's own, and so bring no ring nearer. */
+  readonly uncountedMs?: readonly number[]
 }
 
 /** The stored facts that the state does not have. */

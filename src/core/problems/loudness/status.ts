@@ -4,7 +4,7 @@ import type { Excuse } from '../../assessment/types.ts'
 import { isOverdue } from '../down/records.ts'
 import type { DownRecord } from '../down/types.ts'
 import { findCorrelationRule } from '../grouping/correlation-rules.ts'
-import { isRepeated } from '../grouping/downtime.ts'
+import { countOwnFailures, isRepeated } from '../grouping/downtime.ts'
 import { isCurrentlyUrgent, isOngoing, isUrgentRole } from '../grouping/members.ts'
 import { SAME_OUTAGE_MS } from '../grouping/outages.ts'
 import type { Situation } from '../grouping/situation.ts'
@@ -30,7 +30,7 @@ export function listNeeds({ cause, members, down, downtime, nowMs }: Situation):
   if (cause.action !== undefined || isUnattended(cause)) needs.push({ kind: 'cause' })
   const member = cause.hosts === undefined ? members.find(isRepeatedWarning) : undefined
   if (!cause.isPremature && isRepeated(downtime, cause.sinceMs))
-    needs.push({ kind: 'repeats', count: downtime?.failuresMs.length ?? 0 })
+    needs.push({ kind: 'repeats', count: countOwnFailures(downtime) })
   else if (member !== undefined) needs.push({ kind: 'repeats', count: member.alert.failureCount ?? 0, member })
   for (const each of members) if (needsOwner(each, cause, nowMs)) needs.push({ kind: 'alert', member: each })
   return needs

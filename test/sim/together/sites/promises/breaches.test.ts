@@ -142,6 +142,20 @@ describe('promise 4', () => {
     ['a third failure rings', { phases: thrice, notes: [...twice, ring(36), clear(70)] }, []],
     ['it is not only posted', { phases: thrice, notes: [...twice, quiet(36), clear(70)] }, ['third failure not rung']],
   ])
+
+  const repairedThird = {
+    phases: [...[0, 15].flatMap(away), [40, 'stopped'], [42, 'works']],
+    starts: [[41, 'watchdog']],
+    notes: [quiet(21), clear(24), ring(40.5, GUEST_DOWN), clear(43, RUNS)],
+  }
+  const unrung = { phases: thrice, notes: [...twice, quiet(36), clear(70)] }
+  check([
+    ['a third failure may ring although it is repaired', repairedThird, []],
+    ['not if the first was under a mute', { ...repairedThird, mutes: [[-2, 12]] }, ['rang for a repair']],
+    ['nor if it was behind a console', { ...repairedThird, consoles: [[-2, 12]] }, ['rang for a repair']],
+    ['but if the first has outlasted its mute', { ...repairedThird, mutes: [[-2, 5]] }, []],
+    ['a failure behind a console brings no ring nearer', { ...unrung, consoles: [[-2, 12]] }, []],
+  ])
 })
 
 describe('promise 5', () => {

@@ -14,6 +14,7 @@ import {
   SEEN_WORKING_MS,
 } from '../guest-history.ts'
 import { LAG_MS } from '../statement-rules.ts'
+import { mayBeOwn } from './own-failures.ts'
 import { findThing, names, worksIn } from './reading.ts'
 import { type Breach, type GuestRecord, IN_FLIGHT_MS, type Note } from './record.ts'
 
@@ -120,7 +121,8 @@ function isBeingRepaired(scene: Scene): boolean {
   )
   // The repair of a later failure can cure this one by chance.
   const hasSpread = guest.furtherDeaths?.some(({ atMs }) => contains(outage, atMs))
-  return earlier.length < 3 && !hasSpread && !later.some(({ fromMs }) => fromMs < outage.toMs)
+  const ownCount = earlier.filter((failure) => mayBeOwn(guest, failure)).length
+  return ownCount < 3 && !hasSpread && !later.some(({ fromMs }) => fromMs < outage.toMs)
 }
 
 /** The manual holds a restart back for a console, a backup job, a mute or another failed guest, and then rings. */

@@ -14,6 +14,7 @@ import {
   SEEN_WORKING_MS,
 } from '../guest-history.ts'
 import { LAG_MS } from '../statement-rules.ts'
+import { isSurelyOwn } from './own-failures.ts'
 import { names, readNote, saysKeepsFailing } from './reading.ts'
 import { type Breach, IN_FLIGHT_MS, type Reader } from './record.ts'
 import { wasRepairedInTime } from './rings.ts'
@@ -64,13 +65,14 @@ function listHeldRings(reader: Reader): Breach[] {
   })
 }
 
-/** Only failures count that the watchdog has repaired or reported, because it cannot see every short one. */
+/** Only own failures count that the watchdog has repaired or reported, because it cannot see every short one. */
 function listQuietThirdFailures(reader: Reader): Breach[] {
   const { guest, notes } = reader
   const failures = listFailures(guest)
   const outages = listOutages(guest).filter(
     (outage) =>
       failures.some(({ fromMs }) => fromMs === outage.fromMs) &&
+      isSurelyOwn(guest, outage) &&
       (wasRepairedInTime(guest, outage) || listPosts(reader, outage).length > 0),
   )
   const third = outages[2]
