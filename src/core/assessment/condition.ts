@@ -67,21 +67,22 @@ function isStartedOnlyForBackup({ id, type, running, frozen, lock }: GuestModel,
   return frozen === 'prelaunch' || evidence.guestRuns?.[id]?.stoppedMs !== undefined
 }
 
-function explainStop(guest: GuestModel, stop: GuestStop, { model }: GuestFacts): Pick<Standing, 'cause' | 'failedMs'> {
+function explainStop(guest: GuestModel, stop: GuestStop, { model, evidence }: GuestFacts): Pick<Standing, 'cause' | 'failedMs'> {
   const { bootedS = 0 } = getNodeTimes(model, guest.node)
+  const movedS = evidence.guestRuns?.[guest.id]?.moved?.atS ?? 0
   return {
-    cause: findStopCause(guest, stop, bootedS),
+    cause: findStopCause(guest, stop, Math.max(stop.atS, movedS) < bootedS),
     failedMs: toWallMs(model, guest.node, Math.max(stop.atS, bootedS)),
   }
 }
 
-function findStopCause(guest: GuestModel, stop: GuestStop, bootedS: number): GuestCause | undefined {
+function findStopCause(guest: GuestModel, stop: GuestStop, hasNodeBootedSince: boolean): GuestCause | undefined {
   if (isLoss(stop)) return 'failure'
   if (stop.cause === 'update') return 'plan'
   if (stop.cause === 'unknown' || stop.isDoubtful) return 'unexplained'
   if (stop.cause === 'ha') return undefined
-  // A stop before the node's last boot does not explain why the boot has left the guest off.
-  return stop.atS >= bootedS || shouldRun(guest) === false ? 'person' : undefined
+  // A stop does not explain why a later boot has left the guest off, unless the guest was on another node then.
+  return !hasNodeBootedSince || shouldRun(guest) === false ? 'person' : undefined
 }
 
 export const isFaultState = ({ frozen = '' }: GuestModel) => FAULT_STATES.has(frozen)

@@ -35,6 +35,8 @@ export type GuestRun = Pick<GuestModel, 'name' | 'onboot' | 'hostPaths'> &
     readonly broughtBackS?: number
     /** When it was last found running again after a boot of its node, a move or a power failure, on its node's clock. */
     readonly returnedS?: number
+    /** While it is stopped, the node to which it was last moved, and when it was first seen there, on that node's clock. */
+    readonly moved?: { readonly node: string; readonly atS: number }
     /** The most memory that it has recently held or, if it stopped by itself, what it held last. */
     readonly heldBytes?: number
     /** While it is stopped, the VMIDs of the guests that ran on its node at the end of its last run. */
@@ -104,7 +106,8 @@ function updateRun(guest: GuestModel, before: GuestRun | undefined, evidence: St
     const stop = explainStop(guest, history, evidence)
     // A guest that its owner starts can fail before it is ever seen running.
     const hasFailedSinceStart = run.stop?.cause === 'person' && (stop.cause === 'unknown' || stop.cause === 'oom')
-    return { ...history, stoppedMs: hasFailedSinceStart ? nowMs : (run.stoppedMs ?? nowMs), stop }
+    const moved = node === (run.moved ?? run).node ? run.moved : { node, atS: getNodeTimes(model, node).nowS }
+    return { ...history, moved, stoppedMs: hasFailedSinceStart ? nowMs : (run.stoppedMs ?? nowMs), stop }
   }
   const hasIoError = guest.frozen === 'io-error'
   // A paused VM passes through other states during a snapshot.

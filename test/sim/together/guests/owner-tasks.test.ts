@@ -65,3 +65,18 @@ test.each(['guest-stop', 'guest-oom'])(
     expect(night.countRings()).toBe(1)
   },
 )
+
+test('a guest that its owner has stopped, moved away for a reboot of its node and moved back, does not ring', async () => {
+  const night = await open({ nodes: '3' })
+  const { node } = night.guest('postgres')
+  night.act('guest-shutdown', { guest: 'postgres' })
+  await night.wait(1)
+  night.act('migrate', { guest: 'postgres', to: node === 'pve3' ? 'pve2' : 'pve3' })
+  await night.wait(0.5)
+  night.act('reboot', { host: node })
+  await night.wait(5)
+  night.act('migrate', { guest: 'postgres', to: node })
+  await night.wait(12)
+  expect(night.messages()).toMatch(/postgres.*by root@pam/)
+  expect(night.messages()).not.toContain('CRITICAL')
+})
