@@ -67,7 +67,11 @@ function isStartedOnlyForBackup({ id, type, running, frozen, lock }: GuestModel,
   return frozen === 'prelaunch' || evidence.guestRuns?.[id]?.stoppedMs !== undefined
 }
 
-function explainStop(guest: GuestModel, stop: GuestStop, { model, evidence }: GuestFacts): Pick<Standing, 'cause' | 'failedMs'> {
+function explainStop(
+  guest: GuestModel,
+  stop: GuestStop,
+  { model, evidence }: GuestFacts,
+): Pick<Standing, 'cause' | 'failedMs'> {
   const { bootedS = 0 } = getNodeTimes(model, guest.node)
   const movedS = evidence.guestRuns?.[guest.id]?.moved?.atS ?? 0
   return {

@@ -87,7 +87,7 @@ export function evaluateBootStart(
   return truncatedNode === undefined ? { kind: 'missed' } : inconclusiveVerdict(truncatedListReason(truncatedNode))
 }
 
-/** The task types that create a guest, which is initially stopped. Starting the guest is always a separate task. */
+/** The task types that create a guest, which is initially stopped. Only a live restore or import starts it in the same task. */
 const CREATION_TASKS = new Set(['qmcreate', 'qmrestore', 'vzcreate', 'vzrestore'])
 /**
  * The task types that do not start, stop or move a guest. Clone tasks are included because Proxmox lists them under the

@@ -11,9 +11,9 @@ import {
   type StopEvidence,
   wasStoppedForPower,
 } from './guest-stops.ts'
-import { findPowerTask, isStopForBackup, listBulkStops, type PowerTask } from './guest-tasks.ts'
+import { findLastRestore, findPowerTask, isStopForBackup, listBulkStops, type PowerTask } from './guest-tasks.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
-import { getNodeTimes, isStatusFromLastBoot, STATUS_EXPIRY_S, STATUS_LAG_S } from './node-times.ts'
+import { findProcessStartS, getNodeTimes, isStatusFromLastBoot, STATUS_EXPIRY_S, STATUS_LAG_S } from './node-times.ts'
 import type { Task } from './types.ts'
 
 /**
@@ -243,6 +243,9 @@ function findSeenTimeS(guest: GuestModel, run: GuestRun, { model, tasks, listAbs
     listBulkStops(tasks, guest.node).some(({ endS = Infinity }) => seenS <= endS && endS < latestS - STATUS_LAG_S) &&
     (findLatestTask(guest, run, tasks)?.kind ?? 'start') === 'start'
   if (seenS < bootedS || wasResumed || wasSpared || hasOutlivedStop || hasOutlivedStorage) return latestS
+  const restoredS = findLastRestore(tasks, guest.vmid)?.startS ?? 0
+  // A live restore counts as a start only if the VM has been seen running since that task began.
+  if (seenS <= restoredS && bootedS + (findProcessStartS(guest, model) ?? 0) > restoredS) return latestS
   const stepS = Math.floor((model.at.wallMs / 1000 - STATUS_EXPIRY_S) / SEEN_STEP_S) * SEEN_STEP_S
   const nodeStepS = stepS + nowS - model.at.wallMs / 1000
   return nodeStepS > seenS + MINUTE_S ? nodeStepS : seenS
@@ -250,17 +253,15 @@ function findSeenTimeS(guest: GuestModel, run: GuestRun, { model, tasks, listAbs
 
 function findLatestTask(guest: GuestModel, history: GuestHistory, tasks: readonly Task[]): PowerTask | undefined {
   const { task: known, seenS = 0 } = history
-  const listed = findPowerTask(tasks, guest.vmid)
+  const listed = findPowerTask(tasks, guest.vmid, seenS)
   const task = known === undefined || (listed !== undefined && supersedes(listed, known)) ? listed : known
   return task !== undefined && (task.endS ?? task.startS + HOUR_S) >= seenS ? task : undefined
 }
 
-/** The same task can turn out to have ended, or to belong to a `stopall` that a shorter list had left out. */
+/** The same task can turn out to have ended, to be a live restore, or to belong to a `stopall` that a shorter list had left out. */
 function supersedes(listed: PowerTask, known: PowerTask): boolean {
   if (listed.startS !== known.startS) return listed.startS > known.startS
-  return (
-    (known.endS === undefined && listed.endS !== undefined) || (known.kind === 'stop' && listed.kind === 'node-stop')
-  )
+  return (known.endS === undefined && listed.endS !== undefined) || (known.kind === 'stop' && listed.kind !== 'stop')
 }
 
 /** Returns the failure that has stopped or paused a guest, if there was one. Such a guest should be running. */

@@ -10,7 +10,7 @@ export type PowerTask = Pick<Task, 'user' | 'startS' | 'endS'> & {
   readonly kind: 'start' | 'stop' | 'node-stop' | 'pause' | 'cancel'
 }
 
-/** A rollback and a restore leave the guest stopped, unless a start task follows. */
+/** A rollback and a restore leave the guest stopped, unless a start task follows or the restore is live. */
 const STOP_TASKS = new Set(
   ['stop', 'shutdown', 'suspend', 'rollback', 'restore', 'destroy'].flatMap((verb) => [`qm${verb}`, `vz${verb}`]),
 )
@@ -38,7 +38,9 @@ export function wasCancelled({ status = '' }: Task): boolean {
   return /received interrupt|interrupted by signal/.test(status)
 }
 
-function getPowerKind(task: Task): PowerTask['kind'] | undefined {
+function getPowerKind(task: Task, seenS: number): PowerTask['kind'] | undefined {
+  // Only a stopped VM can be restored. A live restore boots it without a further task, and stops it again if it fails.
+  if (task.type === 'qmrestore' && task.startS < seenS && isTaskSuccessful(task)) return 'start'
   if (STOP_TASKS.has(task.type)) return 'stop'
   if (isStartTask(task) && wasCancelled(task)) return 'cancel'
   if (!isTaskSuccessful(task)) return undefined
@@ -46,10 +48,21 @@ function getPowerKind(task: Task): PowerTask['kind'] | undefined {
   return isStartTask(task) || task.type === 'qmresume' ? 'start' : undefined
 }
 
-/** Returns the latest task that has made a guest run, or by which somebody has tried to keep it from running. */
-export function findPowerTask(tasks: readonly Task[], vmid: number): PowerTask | undefined {
-  const task = groupById(tasks).get(String(vmid))?.find(getPowerKind)
-  const kind = task && getPowerKind(task)
+export function findLastRestore(tasks: readonly Task[], vmid: number): Task | undefined {
+  return groupById(tasks)
+    .get(String(vmid))
+    ?.find(({ type }) => type === 'qmrestore')
+}
+
+/**
+ * Returns the latest task that has made a guest run, or by which somebody has tried to keep it from running. `seenS` is a
+ * time at which the guest was running.
+ */
+export function findPowerTask(tasks: readonly Task[], vmid: number, seenS = 0): PowerTask | undefined {
+  const task = groupById(tasks)
+    .get(String(vmid))
+    ?.find((each) => getPowerKind(each, seenS))
+  const kind = task && getPowerKind(task, seenS)
   if (task === undefined || kind === undefined) return undefined
   const { user, startS, endS } = task
   if (kind !== 'stop') return { kind, user, startS, endS }

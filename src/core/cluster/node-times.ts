@@ -17,6 +17,12 @@ export function isStatusFromLastBoot({ node, running, row }: GuestModel, model: 
   return running === true && uptimeS <= STATUS_EXPIRY_S && row.uptimeS > uptimeS + STATUS_LAG_S
 }
 
+/** Returns the node's uptime at which the process of a running guest began. A stale row stops both uptimes, and so does not move it. */
+export function findProcessStartS({ node, running, row }: GuestModel, model: ClusterModel): number | undefined {
+  const nodeUptimeS = indexNodes(model.nodes).get(node)?.resourceRow?.uptimeS
+  return running && row.uptimeS && nodeUptimeS ? nodeUptimeS - row.uptimeS : undefined
+}
+
 export function getNodeTimes(model: ClusterModel, node: string): NodeTimes {
   const known = getKnownTimes(model)
   let times = known.get(node)

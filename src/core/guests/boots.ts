@@ -1,5 +1,5 @@
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
-import { getNodeTimes } from '../cluster/node-times.ts'
+import { findProcessStartS, getNodeTimes } from '../cluster/node-times.ts'
 import { CONSOLE_TASKS, findGuestTask } from '../cluster/tasks.ts'
 import type { GuestObservations } from '../state/features/guests.ts'
 import { addMs, DAY_MS, elapsedMs, HOUR_MS, type Instant, MINUTE_S } from '../time.ts'
@@ -15,7 +15,7 @@ type Boot = {
   readonly lock?: string
 }
 
-/** `startS` is the uptime of the node at which the guest's process began. A stale row does not move it. */
+/** `startS` is the uptime of the node at which the guest's process began. */
 type GuestProcess = { readonly node: string; readonly startS: number }
 
 export type BootLog = {
@@ -54,21 +54,22 @@ export function followBoots(
   return addBoot(log, { at: resetAt, seenAt: model.at, fromS: toS - MAX_FIRST_UPTIME_S, toS })
 }
 
-function followProcess(log: BootLog, { node, running, lock, row }: GuestModel, model: ClusterModel): BootLog {
+function followProcess(log: BootLog, guest: GuestModel, model: ClusterModel): BootLog {
+  const { node, running, lock, row } = guest
   if (running === false) {
     // A hibernated VM resumes in a new process.
     return { ...log, process: lock === 'suspended' ? undefined : { node, startS: Number.NEGATIVE_INFINITY } }
   }
-  const nodeUptimeS = model.nodes.find(({ name }) => name === node)?.resourceRow?.uptimeS
-  if (!running || !row.uptimeS || !nodeUptimeS) return log
-  const process = { node, startS: nodeUptimeS - row.uptimeS }
+  const startS = findProcessStartS(guest, model)
+  if (startS === undefined) return log
+  const process = { node, startS }
   if (log.process?.node !== node) return { ...log, process }
-  const lostS = process.startS - log.process.startS
+  const lostS = startS - log.process.startS
   // Small differences add up, so that a loop is found even if it is faster than the tolerance.
   if (Math.abs(lostS) <= SAME_BOOT_S) return log
   const { nowS, bootedS } = getNodeTimes(model, node)
   if (lostS < 0 || row.uptimeS >= MAX_FIRST_UPTIME_S || bootedS === undefined) return { ...log, process }
-  const atS = bootedS + process.startS
+  const atS = bootedS + startS
   const at = addMs(model.at, (atS - nowS) * 1000)
   return addBoot({ ...log, process }, { at, seenAt: model.at, fromS: atS - SAME_BOOT_S, toS: atS + SAME_BOOT_S, lock })
 }

@@ -7,6 +7,7 @@ import { requestGuestReboot } from './guest-reboot.ts'
 import { haltGuest, requestGuestStop } from './guest-shutdown.ts'
 import { getGuestSystem, hangGuest } from './guest-system.ts'
 import { canRunGuests, completeGuestStart, findGuestStartError, GUEST_START_MS } from './guests.ts'
+import { beginLiveRestore } from './live-restore.ts'
 import { logOomKill, makeRoomFor } from './memory.ts'
 import { THIN_POOL } from './node-health.ts'
 import { isStorageActive } from './storage.ts'
@@ -59,6 +60,11 @@ export function actOnGuest(world: World, action: GuestAction): LabActionResult {
       return setUsedMemory(world, cluster, guest, action.usedMiB)
     case 'guest-restore':
       return restoreCopy(world, cluster, guest, action)
+    case 'guest-live-restore':
+      if (guest.type !== 'qemu' || guest.running)
+        return actionRefused('not-possible-now', `${guest.id} is not a stopped VM`)
+      beginLiveRestore(world, cluster, guest, { kind: 'restore', forMs: action.forMs })
+      return actionSucceeded(`${guest.id} runs while it is being restored`)
     case 'guest-oom':
       return simulateOomKill(world, cluster, guest)
     case 'guest-disk-full':
@@ -156,12 +162,14 @@ function restoreCopy(
   world: World,
   cluster: Cluster,
   original: Guest,
-  { to, vmid, name, unique }: Extract<GuestAction, { kind: 'guest-restore' }>,
+  { to, vmid, name, unique, live }: Extract<GuestAction, { kind: 'guest-restore' }>,
 ): LabActionResult {
   const node = cluster.nodes.find((candidate) => candidate.name === to)
   if (!canRunGuests(node) || !node.quorate) return actionRefused('not-possible-now', `${to} is down or has no quorum`)
   if (cluster.guests.some((guest) => guest.vmid === vmid))
     return actionRefused('not-possible-now', `the VMID ${vmid} is in use`)
+  if (live !== undefined && original.type !== 'qemu')
+    return actionRefused('not-possible-now', `${original.id} is not a VM`)
   const seed = unique ? undefined : (original.seed ?? original.id)
   const identity = { id: `${original.type}/${vmid}`, vmid, name, seed }
   const storage = cluster.storages[0]?.name ?? original.storage
@@ -169,8 +177,10 @@ function restoreCopy(
   copy.reboot = undefined
   haltGuest(world, copy)
   cluster.guests.push(copy)
-  addTask(world, cluster, { ...guestTask(copy, 'restore'), forMs: 0, startedAgoMs: RESTORE_MS })
-  completeGuestStart(world, cluster, copy)
+  if (live === undefined) {
+    addTask(world, cluster, { ...guestTask(copy, 'restore'), forMs: 0, startedAgoMs: RESTORE_MS })
+    completeGuestStart(world, cluster, copy)
+  } else beginLiveRestore(world, cluster, copy, live)
   return actionSucceeded(`${original.id} is restored as ${copy.id} on ${to}`)
 }
 

@@ -53,7 +53,11 @@ type GuestAction =
       readonly name: string
       /** Whether the copy gets its own MAC address and UUID. */
       readonly unique?: boolean
+      /** Boots a VM while its disks are still being copied. */
+      readonly live?: LiveRestore
     }
+  /** A person restores a backup over a stopped VM, which boots while its disks are still being copied. */
+  | { readonly kind: 'guest-live-restore'; readonly guest: string; readonly forMs: number }
   /** The node runs out of memory, and its kernel kills the guest. */
   | { readonly kind: 'guest-oom'; readonly guest: string }
   | { readonly kind: 'guest-disk-full' | 'guest-disk-freed'; readonly guest: string }
@@ -174,6 +178,7 @@ const CLUSTER_ACTION_KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
   'guest-cancel-start': true,
   'guest-memory': true,
   'guest-restore': true,
+  'guest-live-restore': true,
   'guest-oom': true,
   'guest-disk-full': true,
   'guest-disk-freed': true,
@@ -242,3 +247,5 @@ const CLUSTER_ACTION_KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
 export function isClusterAction(action: { readonly kind: string }): action is ClusterAction {
   return Object.hasOwn(CLUSTER_ACTION_KINDS, action.kind)
 }
+
+export type LiveRestore = { readonly kind: 'restore' | 'import'; readonly forMs: number }

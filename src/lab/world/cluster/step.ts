@@ -5,6 +5,7 @@ import { stepGuestShutdowns } from './guest-shutdown.ts'
 import { stepGuestSystems } from './guest-system.ts'
 import { stepGuests } from './guests.ts'
 import { openWebPorts, syncNodesWithHosts } from './host-sync.ts'
+import { stepLiveRestores } from './live-restore.ts'
 import { stepLrms } from './lrm.ts'
 import { updateMembership } from './membership.ts'
 import { stepMigrations } from './migration.ts'
@@ -44,6 +45,7 @@ export function stepCluster(world: World, cluster: Cluster): void {
     stepGuestSystems(world, cluster)
     stepNodeHealth(world, cluster)
     stepTasks(world, cluster)
+    stepLiveRestores(world, cluster)
     updateReplications(world, cluster)
     if (!cluster.changed) return
   }

@@ -256,6 +256,8 @@ export type Guest = {
   readonly shutdownMs: number
   /** The task that requested the start under way: a `startall`, or the guest's own start task. */
   startTask?: Task
+  /** The live restore or import within which the VM runs. */
+  liveRestoreTask?: Task
   /** The reboot under way. Its task holds the lock on the guest's configuration file. */
   reboot?: GuestReboot
   readonly createdMs: number
