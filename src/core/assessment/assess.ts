@@ -24,6 +24,7 @@ export { SUPERSEDED } from './applications.ts'
 export { START_MS } from './condition.ts'
 export { findExplainingTask } from './excuses.ts'
 export { isOwnBoot, isOwnFault } from './own-faults.ts'
+export { followReboots, keepsRebooting, MAX_DAILY_REBOOTS } from './reboots.ts'
 export { isLetRing, readChoice, ringsIfWatched } from './ringing.ts'
 
 export type AssessedGuest = GuestAssessment & { readonly guest: GuestModel }

@@ -2,7 +2,7 @@ import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { findProcessStartS, getNodeTimes } from '../cluster/node-times.ts'
 import { CONSOLE_TASKS, findGuestTask } from '../cluster/tasks.ts'
 import type { GuestObservations } from '../state/features/guests.ts'
-import { addMs, DAY_MS, elapsedMs, HOUR_MS, type Instant, MINUTE_S } from '../time.ts'
+import { addMs, elapsedMs, HOUR_MS, type Instant, MINUTE_S } from '../time.ts'
 
 // This file finds the boots of a guest, and says which of them a task has caused.
 
@@ -29,13 +29,9 @@ export type BootLog = {
   readonly counted: readonly Instant[]
 }
 
-/** A guest keeps rebooting if it boots this often within a day without a task. */
-export const MAX_DAILY_REBOOTS = 5
-
 /** Proxmox reads the uptimes of a node and of its guests at slightly different times. */
 const SAME_BOOT_S = 30
 const MAX_FIRST_UPTIME_S = 5 * MINUTE_S
-const MAX_CALM_MS = 8 * HOUR_MS
 
 /** Returns the log with the boot that the guest's row or the observations of its VM show, if there is a new one. */
 export function followBoots(
@@ -112,24 +108,4 @@ function findCause({ fromS, toS, lock }: Boot, { vmid, node }: GuestModel, { tas
   const relaunches = concurrent.filter(({ type, id }) => RELAUNCH_TASKS.has(type) && (id !== '' || lock === 'backup'))
   if (findGuestTask(relaunches, vmid, node) !== undefined) return 'no-boot'
   return findGuestTask(concurrent, vmid, node) === undefined ? 'inside' : 'task'
-}
-
-export const keepsRebooting = (rebootsMs: readonly number[] = []) => rebootsMs.length >= MAX_DAILY_REBOOTS
-
-/** Adds to the stored times of a guest's boots without a task. Returns `before` itself if nothing has changed. */
-export function followReboots(
-  before: readonly number[] | undefined,
-  addedMs: readonly number[],
-  nowMs: number,
-): readonly number[] | undefined {
-  if (addedMs.length === 0) return before !== undefined && hasCalmedDown(before, nowMs) ? undefined : before
-  const kept = keepsRebooting(before) ? before : before?.filter((ms) => Math.abs(nowMs - ms) < DAY_MS)
-  return [...(kept ?? []), ...addedMs].slice(-MAX_DAILY_REBOOTS)
-}
-
-/** A slow loop has ended only if the guest has run for as long as its last boots took together. */
-function hasCalmedDown(rebootsMs: readonly number[], nowMs: number): boolean {
-  const lastMs = Math.max(...rebootsMs)
-  const calmMs = Math.min(Math.max(lastMs - Math.min(...rebootsMs), HOUR_MS), MAX_CALM_MS)
-  return keepsRebooting(rebootsMs) && Math.abs(nowMs - lastMs) >= calmMs
 }

@@ -1,8 +1,9 @@
+import { followReboots, keepsRebooting } from '../../core/assessment/assess.ts'
 import { followOutages } from '../../core/assessment/outages.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import type { Surroundings } from '../../core/guests/applications/excuses.ts'
 import { isAnyApplicationFailing } from '../../core/guests/applications/health.ts'
-import { type BootLog, countBoots, followBoots, followReboots, keepsRebooting } from '../../core/guests/boots.ts'
+import { type BootLog, countBoots, followBoots } from '../../core/guests/boots.ts'
 import type { ApplicationTracker } from './applications/tracker.ts'
 import type { GuestTracker } from './tracker.ts'
 
