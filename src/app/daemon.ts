@@ -23,7 +23,7 @@ import { HostArchive } from '../engine/host-archive.ts'
 import { HostHistories } from '../engine/host-histories.ts'
 import { combineProbers } from '../engine/probe-rounds.ts'
 import { MAX_SKIPPED_ROUNDS, RoundScheduler } from '../engine/round-scheduler.ts'
-import { currentClusters, getCheckContext } from '../http/views/cluster-models.ts'
+import { currentClusters, findClusterByName, getCheckContext } from '../http/views/cluster-models.ts'
 import type { ReportedHealth, WebhookAuth } from '../ports/alerting.ts'
 import type { ApplicationChoices } from '../ports/applications.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -171,6 +171,11 @@ export class RunningDaemon implements Daemon {
       configuration: () => this.#configuration,
       state: () => this.#engine.state,
       dispatch: (input) => this.#engine.dispatch(input),
+      describeApplications: ({ cluster = '', guest }) => {
+        const model = findClusterByName(this, cluster)?.model
+        const found = model?.guests.find(({ id }) => id === guest?.id)
+        return model && found && getCheckContext(model).evidence.applications?.describe(found)
+      },
     })
     this.#deviceQueues = new DeviceQueues(components.devices, clock)
     this.#pairService = this.#createPair()

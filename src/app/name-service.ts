@@ -1,7 +1,10 @@
 import type { Configuration } from '../config/configuration.ts'
+import { toRecordKey } from '../core/alert-catalog/names.ts'
 import type { Labels } from '../core/alert-catalog/types.ts'
 import { describeProvider, getDependencies, listServices } from '../core/dependencies/queries.ts'
 import { formatList } from '../core/format.ts'
+import { isDnsFailureCovered } from '../core/guests/applications/name-servers.ts'
+import { type ApplicationReport, DOWN_AFTER_MS } from '../core/state/features/applications.ts'
 import type { Provider } from '../core/state/features/dependencies.ts'
 import type { Input, State } from '../core/state/types.ts'
 import { DAY_MS } from '../core/time.ts'
@@ -17,13 +20,16 @@ type NameServiceDeps = {
   readonly configuration: () => Configuration
   readonly state: () => State
   readonly dispatch: (input: Input) => void
+  /** Returns the applications of a provider, if it is a guest whose cluster has been read. */
+  readonly describeApplications: (provider: Provider) => ApplicationReport | undefined
 }
+
+type NameServer = { readonly address: string; readonly provider?: Provider }
+type Failure = { readonly cause: string; readonly labels?: Labels }
 
 const REFRESH_INTERVAL_MS = 60_000
 /** How long after a refresh its lookups are judged, and how soon it is repeated if they went badly. */
 const CHECK_AFTER_MS = 10_000
-/** A name server that responds but cannot resolve names usually follows a brief loss of the internet connection. */
-const REPORT_UPSTREAM_AFTER_MS = 300_000
 const FORGET_UNUSED_AFTER_MS = 30 * DAY_MS
 
 /** Keeps the addresses of all configured names fresh and stored, and reports when names cannot be resolved. */
@@ -96,38 +102,33 @@ export class NameService {
     const failed = results.filter(({ isFailing }) => isFailing).length
     // Lookups are slow but succeed if only the first of several name servers is down.
     const silent = failed > 0 || results.some(({ isSlow }) => isSlow) ? await this.#findSilentServers() : []
-    const nowMs = this.#deps.clock.now().monoMs
-    this.#failingSinceMs = failed === 0 ? undefined : (this.#failingSinceMs ?? nowMs)
+    if (signal.aborted) return true
     const channels = this.#deps.configuration().alerting.channels.map(({ name }) => name)
     const blocked = failed > 0 ? channels.filter(this.lacksAddress) : []
-    const isOverdue = nowMs - (this.#failingSinceMs ?? nowMs) >= REPORT_UPSTREAM_AFTER_MS
-    const effect =
-      blocked.length > 0
-        ? `Messages for ${formatList(blocked)} are queued, because no address is known to send them to.`
-        : 'The watchdog uses the addresses that it remembers.'
-    const labels: Labels = blocked.length > 0 ? { severity: 'critical' } : {}
-    if (signal.aborted) return true
-    const [first] = silent
-    if (first !== undefined) {
-      const causes = silent.map(({ address, provider }) => {
-        return `The name server ${address}${provider ? `, which is ${describeProvider(provider)},` : ''} is not responding.`
-      })
-      // These labels make the alert part of the problem of the guest's node, if that is down.
-      const { cluster, guest } = first.provider ?? {}
-      this.#report(true, `${causes.join(' ')} ${effect}`, {
-        ...labels,
-        server: first.address,
-        ...(cluster && guest && { cluster, guest: guest.id, name: guest.name }),
-      })
-    } else if (failed > 0 && (isOverdue || blocked.length > 0)) {
-      const cause = `The name server responds, but cannot resolve ${failed === names.length ? 'any' : 'some'} of the configured names. Check the servers that it forwards to.`
-      this.#report(true, `${cause} ${effect}`, labels)
-    } else if (failed === 0) this.#report(false, 'Names are being resolved again.')
+    // The ring of an application cannot reach a channel without an address, so that is always reported here.
+    const reported = blocked.length > 0 ? silent : silent.filter((server) => !this.#isLeftToApplication(server))
+    const isForwarding = failed > 0 && silent.length === 0
+    const failure = isForwarding ? describeUnresolved(failed === names.length) : describeSilence(reported)
+    const nowMs = this.#deps.clock.now().monoMs
+    this.#failingSinceMs = failure && (this.#failingSinceMs ?? nowMs)
+    if (failure === undefined) this.#report(false, 'Names are being resolved again.')
+    else if (blocked.length > 0) {
+      const effect = `Messages for ${formatList(blocked)} are queued, because no address is known to send them to.`
+      this.#report(true, `${failure.cause} ${effect}`, { severity: 'critical', ...failure.labels })
+    } else if (nowMs - (this.#failingSinceMs ?? nowMs) >= DOWN_AFTER_MS)
+      this.#report(true, `${failure.cause} The watchdog uses the addresses that it remembers.`, failure.labels)
     return failed === 0 && silent.length === 0
   }
 
+  /** An alert that has fired goes on, because its end would say that the server works. */
+  #isLeftToApplication({ provider }: NameServer): boolean {
+    if (this.#deps.state().alerts[toRecordKey('WatchdogDnsFailing')]?.state === 'firing') return false
+    const report = provider && this.#deps.describeApplications(provider)
+    return report !== undefined && isDnsFailureCovered(report)
+  }
+
   /** The dependency map also has the servers behind systemd-resolved, whose stub keeps responding without them. */
-  async #findSilentServers(): Promise<readonly { address: string; provider?: Provider }[]> {
+  async #findSilentServers(): Promise<readonly NameServer[]> {
     const known = listServices(getDependencies(this.#deps.state()), 'name-server')
     const servers = [...new Set([...systemDns.servers(), ...known.flatMap(({ addresses }) => addresses)])]
     const silence = await Promise.all(servers.map(isSilent))
@@ -143,5 +144,26 @@ export class NameService {
     if (sentence === this.#reported) return
     this.#reported = sentence
     this.#deps.dispatch({ kind: 'observed', name: 'WatchdogDnsFailing', subject: '', holds, sentence, labels })
+  }
+}
+
+function describeServer({ address, provider }: NameServer): string {
+  return `The name server ${address}${provider ? `, which is ${describeProvider(provider)},` : ''}`
+}
+
+function describeSilence(servers: readonly NameServer[]): Failure | undefined {
+  const [first] = servers
+  if (first === undefined) return undefined
+  // These labels make the alert part of the problem of the guest's node, if that is down.
+  const { cluster, guest } = first.provider ?? {}
+  return {
+    cause: servers.map((server) => `${describeServer(server)} is not responding.`).join(' '),
+    labels: { server: first.address, ...(cluster && guest && { cluster, guest: guest.id, name: guest.name }) },
+  }
+}
+
+function describeUnresolved(haveAllFailed: boolean): Failure {
+  return {
+    cause: `The name server responds, but cannot resolve ${haveAllFailed ? 'any' : 'some'} of the configured names. Check the servers that it forwards to.`,
   }
 }

@@ -83,8 +83,8 @@ export const DELIVERY_ALERTS = {
     about: 'watchdog',
     kind: 'observed',
     means:
-      'A name server is down or cannot resolve names, so remembered addresses are used. It is critical if a channel has none.',
-    forMs: MINUTE_MS,
+      'For six minutes, a name server has failed to resolve names, or has been down without being watched as an application. Remembered addresses are used. If a channel has none, the alert is critical and does not wait.',
+    forMs: 0,
     keepFiringMs: MINUTE_MS,
     summary(_subject, _facts, { server, name }) {
       if (server === undefined) return 'The name server cannot resolve names'

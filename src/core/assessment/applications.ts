@@ -23,6 +23,7 @@ export const SUPERSEDED: Excuse = { code: 'superseded', sentence: 'Something els
 const ANSWERING: Excuse = { code: 'answer', sentence: 'It has responded to the last probe.' }
 /** A boot is seen before its task, and may cure an application whose ring a console has held back. */
 const STARTING: Excuse = { code: 'boot', sentence: 'Its guest has just booted.' }
+const INTERNET_AWAY: Excuse = { code: 'internet', sentence: 'A DNS may fail while the internet is away.' }
 const ONLY_WARNS: Excuse = { code: 'choice', sentence: 'You have chosen “Only warn” for it.' }
 
 /**
@@ -60,6 +61,7 @@ export function listApplicationFailures(
       ...(rings ? listOwnersWork(guest, standing, report, sinceMs, application, facts) : []),
       guestExcuse && SUPERSEDED,
       application.isAnswering ? ANSWERING : undefined,
+      application.protocol === 'dns' && report.isInternetAway ? INTERNET_AWAY : undefined,
       choice === 'warn' ? ONLY_WARNS : undefined,
       application.isStarting && probeExcuse ? { ...STARTING, untilMs: probeExcuse.untilMs } : undefined,
     ]

@@ -48,6 +48,7 @@ export const EXCUSE_EFFECTS = {
   answer: 'quiets',
   choice: 'quiets',
   boot: 'quiets',
+  internet: 'quiets',
 } as const
 
 /** The times are missing if they are not known, as for the end of a task. */

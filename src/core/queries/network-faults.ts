@@ -1,4 +1,4 @@
-import { type AlertNames, isAlert } from '../alert-catalog/names.ts'
+import { type AlertNames, isAlert, toRecordKey } from '../alert-catalog/names.ts'
 import { getRoundState } from '../state/initial.ts'
 import { listAlertRecords } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
@@ -14,4 +14,9 @@ export function countNetworkFaults(state: State): number {
     ({ name, raised }) => isAlert(name, ...NETWORK_ALERTS) && raised?.holds === true,
   )
   return alerts.length + (getRoundState(state).referencesAnswer === false ? 1 : 0)
+}
+
+/** Reports whether no external channel can be reached. A channel whose name cannot be resolved does not count. */
+export function isUplinkDown({ alerts }: State): boolean {
+  return alerts[toRecordKey('WatchdogUplinkDown')]?.raised?.holds === true
 }

@@ -649,7 +649,8 @@ const RESET: Rule<RecordedReset> = {
   ...codes('heldBy'),
   target: { ...keep('patching'), ...keys('node', 'host', 'guestHost') },
   evidence: {
-    ...keep('isExcluded', 'now', 'mayRestart', 'recentRestarts', 'isOrdered', 'isInterrupted', 'isNameServer'),
+    ...keep('isExcluded', 'now', 'mayRestart', 'recentRestarts', 'isOrdered', 'isInterrupted'),
+    ...keep('isNameServer', 'isInternetAway'),
     applications: keep(
       'isDown',
       'isOverdue',

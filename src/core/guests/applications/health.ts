@@ -328,8 +328,8 @@ function findNameServerOutageMs(guest: GuestApplications, sinceMs: number): numb
 }
 
 /** Returns when the latest of a guest's current failures began, whether or not it has lasted for six minutes. */
-export function findLatestFailureMs(guest: GuestApplications): number | undefined {
-  const times = listWatched(guest).flatMap(({ id }) => {
+export function findLatestFailureMs(guest: GuestApplications, applications = listWatched(guest)): number | undefined {
+  const times = applications.flatMap(({ id }) => {
     if (mayBeOff(guest, id)) return []
     const failingMs = measureOutcomeMs(guest, id, 'failed')
     return findDown(guest, id)?.sinceMs ?? (failingMs === undefined ? [] : guest.now.wallMs - failingMs)

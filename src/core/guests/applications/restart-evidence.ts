@@ -51,6 +51,7 @@ export type FailedGuest = { readonly guest: GuestModel; readonly sinceMs: number
 export type RestartContext = Surroundings & {
   /** The result of `listFailedGuests`. */
   readonly failedGuests: readonly FailedGuest[]
+  readonly isInternetAway: boolean
   readonly announcement?: RestartAnnouncement
 }
 
@@ -86,6 +87,7 @@ export function collectRestartEvidence(watched: WatchedGuest, context: RestartCo
     mayRestart: mayRestart(watched),
     applications,
     isNameServer: isNameServer(guest, context.model.cluster, context.state) || undefined,
+    isInternetAway: context.isInternetAway || undefined,
     restart: record.restart && { stage: record.restart.stage, at: record.restart.at },
     isInterrupted: isRestartInterrupted(watched, context),
     announcement: context.announcement,
@@ -185,7 +187,7 @@ export function checkPrivilege(guest: GuestModel, { privileges }: ExternalFacts)
   }
 }
 
-/** Lists the guests that have a failing application, are hung, or were stopped by a failure. */
+/** Lists the guests that have a failing application other than a DNS, are hung, or were stopped by a failure. */
 export function listFailedGuests(
   guests: readonly WatchedGuest[],
   { state, model, facts }: Surroundings,
@@ -196,9 +198,15 @@ export function listFailedGuests(
       .map((name) => state.alerts[toRecordKey(name, `${model.cluster}/${guest.id}`)])
       .find((alert) => alert?.raised?.holds)
     const lostMs = findLoss(facts.guestRuns, guest) && facts.guestRuns?.[guest.id]?.stoppedMs
-    const sinceMs = frozen?.since.wallMs ?? lostMs ?? findLatestFailureMs(watched)
+    const sinceMs = frozen?.since.wallMs ?? lostMs ?? findFailureBeyondDnsMs(watched)
     return sinceMs === undefined ? [] : { guest, sinceMs }
   })
+}
+
+/** A DNS that fails alone may only be forwarding to the guest that needs the restart. */
+function findFailureBeyondDnsMs(watched: WatchedGuest): number | undefined {
+  const others = listWatched(watched).filter(({ protocol }) => protocol !== 'dns')
+  return findLatestFailureMs(watched, others) === undefined ? undefined : findLatestFailureMs(watched)
 }
 
 function checkOtherGuests(watched: WatchedGuest, { failedGuests }: RestartContext): Hold | undefined {

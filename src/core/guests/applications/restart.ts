@@ -19,6 +19,10 @@ const HOLD_LIMIT_MS = 2 * MINUTE_MS
 const EVIDENCE_LIMIT_MS = 20 * MINUTE_MS
 
 const UNDELIVERED: Hold = { code: 'unannounced', sentence: 'Its warning has not been delivered yet.' }
+const INTERNET_AWAY: Hold = {
+  code: 'internet',
+  sentence: 'Its DNS may be failing only because the internet has been away.',
+}
 const UNHEARD: Hold = {
   code: 'unheard',
   sentence: 'The watchdog cannot tell now whether you have pressed “Cancel the restart”.',
@@ -48,7 +52,7 @@ export function decideRestart(evidence: RestartEvidence, globalHold: Hold | unde
       return hold === undefined ? { action: 'announce' } : { action: 'hold', hold }
     }
     case 'announced':
-      if (!isBroken || !mayRestart || isNameServerBack(evidence)) return { action: 'end' }
+      if (!isBroken || !mayRestart || isNameServerBack(evidence) || isDnsExcused(evidence)) return { action: 'end' }
       return followAnnouncement(evidence, Math.abs(elapsedMs(restart.at, now)), findRestartHold(evidence) ?? globalHold)
     case 'sent': {
       if (isOver) return { action: 'end' }
@@ -109,6 +113,11 @@ function isNameServerBack({ isNameServer, applications }: RestartEvidence): bool
   return isNameServer === true && applications.some(({ protocol, isDown }) => protocol === 'dns' && !isDown)
 }
 
+/** Some name servers forward the probe's query, or run out of workers, while the internet is away. */
+function isDnsExcused({ isInternetAway, applications }: RestartEvidence): boolean {
+  return isInternetAway === true && applications.some(({ protocol, isDown }) => protocol === 'dns' && isDown)
+}
+
 /**
  * Reports whether a hold comes only from an absence of the watchdog, after which it has to prove the failure again. The
  * stored evidence keeps the announcement alive meanwhile, but permits no restart.
@@ -154,6 +163,7 @@ function findRestartHold(evidence: RestartEvidence): Hold | undefined {
   if (blocker !== undefined) return blocker
   if (isSparedAsNameServer(evidence))
     return { code: 'name-server', sentence: 'It is the name server, and its DNS is not down.' }
+  if (isDnsExcused(evidence)) return INTERNET_AWAY
   if (announcement?.isAcknowledged) return { code: 'acknowledged', sentence: 'The failure has been acknowledged.' }
   if (applications.some(({ wasUnavailable }) => wasUnavailable))
     return { code: 'unavailable', sentence: 'An application has responded with 503, as it does during an upgrade.' }

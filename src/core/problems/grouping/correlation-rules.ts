@@ -1,7 +1,6 @@
 import type { BuiltInAlertName } from '../../alert-catalog/names.ts'
 import type { Labels } from '../../alert-catalog/types.ts'
 import { API_SERVICES } from '../../cluster/types.ts'
-import { DNS_ID } from '../../guests/applications/ports.ts'
 import type { ServiceKind } from '../../state/features/dependencies.ts'
 import { MINUTE_MS } from '../../time.ts'
 import { formatNameList, formatNamesWithState } from '../format.ts'
@@ -127,13 +126,6 @@ const MISSING_VOTES: CorrelationRule = {
 const DISK_FAULT: CorrelationRule = { role: 'effect', by: [], opens: 'disk' }
 
 /** Applications are not probed while something else explains their failure, so their alerts have no causes. */
-/** A name server is restarted only if its DNS is down, and the announcement then stands in for the alert about that. */
-const DEAD_DNS: readonly CauseSelector[] = [
-  { alert: 'PveApplicationDown', same: 'guest', where: { application: DNS_ID } },
-  { alert: 'PveApplicationMissing', same: 'guest', where: { application: DNS_ID } },
-  { alert: 'PveApplicationRestart', same: 'guest' },
-]
-
 const DEAD_APPLICATIONS: CorrelationRule['together'] = {
   title: (_amount, _nodes, guests) => `Applications in ${formatNameList(guests)} are down`,
   over: (names, applicationCount) =>
@@ -301,11 +293,7 @@ const CORRELATION_RULES: Readonly<Partial<Record<BuiltInAlertName, CorrelationRu
     by: ['host', 'storage'],
     together: { title: (amount) => `HA has given up on ${amount} guests`, over: endFor('HA no longer reports errors') },
   },
-  WatchdogDnsFailing: {
-    role: 'effect',
-    by: ['host', 'provider', 'power', 'network', ...DEAD_DNS],
-    service: 'name-server',
-  },
+  WatchdogDnsFailing: { role: 'effect', by: ['host', 'provider', 'power', 'network'], service: 'name-server' },
   WatchdogUplinkDown: { role: 'effect', by: ['provider', 'network'], service: 'gateway', expected: true },
   WatchdogChannelFailing: { role: 'effect', by: ['provider', 'network'], service: 'gateway' },
   WatchdogSelfIsolated: { role: 'effect', by: ['provider', 'network'], service: 'reference', expected: true },

@@ -373,6 +373,8 @@ export type RestartEvidence = {
   }[]
   /** Set if the guest is the watchdog's name server, or is tagged as one. */
   readonly isNameServer?: true
+  /** Set while the internet is away, and for four minutes after. */
+  readonly isInternetAway?: true
   readonly restart?: Pick<ApplicationRestart, 'stage' | 'at'>
   /** Set if the power or the guest’s node has failed since the restart was sent, so that its result cannot be judged. */
   readonly isInterrupted?: boolean
@@ -438,6 +440,8 @@ export type ApplicationReport = {
   readonly downAfterMs?: number
   readonly mayRestart: boolean
   readonly isRestartConfigured: boolean
+  /** Set while the internet is away, and for four minutes after. */
+  readonly isInternetAway?: boolean
   readonly isRebootOutstanding?: boolean
   readonly restartedOutageMs?: number
   readonly restart?: ApplicationRestart

@@ -21,7 +21,7 @@ import { isAboutSleep } from '../../../core/problems/down/guest-alerts.ts'
 import { getRingMode } from '../../../core/problems/posting/ring-modes.ts'
 import { queueEventForReceivers, quietHoursEndMs } from '../grouping/groups.ts'
 import { reviewIncidentNotifications } from '../grouping/notifications.ts'
-import { adoptNameServerAlert, assignIncidentToProblem } from '../problems/records.ts'
+import { assignIncidentToProblem } from '../problems/records.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 import { findMuteCause, followSilencedCauses, MAX_TIMELINE_ENTRIES } from './problem-silences.ts'
 
@@ -52,10 +52,7 @@ export function writeIncidentChange(tx: AlertTransaction, change: IncidentChange
   scheduleMutingSweep(tx, incident, wasInhibiting)
   if (lines.some(({ kind }) => kind === 'escalated')) reviewSilence(tx, incident)
   if (disabled) return incident
-  if (isNew) {
-    assignIncidentToProblem(tx, incident)
-    adoptNameServerAlert(tx, incident)
-  }
+  if (isNew) assignIncidentToProblem(tx, incident)
   for (const kind of notifiableEvents(incident, change.events)) queueEventForReceivers(tx, incident, kind, atMs)
   if (isWorseningOwed) queueWorsening(tx, incident, atMs)
   if (incident.status === 'resolved' && !isNew) reviewIncidentNotifications(tx, incident.id)

@@ -1,8 +1,4 @@
-import {
-  GUEST_STOPPED_ALERTS,
-  isApplicationAlert,
-  reportsGuestDown,
-} from '../../../core/alert-catalog/guest-conditions.ts'
+import { GUEST_STOPPED_ALERTS, reportsGuestDown } from '../../../core/alert-catalog/guest-conditions.ts'
 import { isAlert, toRecordKey } from '../../../core/alert-catalog/names.ts'
 import { isCriticalOrWorse } from '../../../core/alert-catalog/severity.ts'
 import type { AlertEvent, Incident } from '../../../core/alert-catalog/types.ts'
@@ -246,17 +242,6 @@ export function assignIncidentToProblem(tx: AlertTransaction, incident: Incident
   )
   const downtime = followDowntime(context, findEarlierDowntime(listProblemRecords(tx), cause), downMs)
   return saveRecord(tx, { key, cause, members: [member], guests, downtime, channels: {} })
-}
-
-/**
- * The watchdog reports its own name server minutes before the DNS of that guest counts as down. The earlier alert then
- * joins the problem of the application, so that both have one all-clear.
- */
-export function adoptNameServerAlert(tx: AlertTransaction, { source, labels }: Incident): void {
-  if (source !== 'own' || !isApplicationAlert(labels.alertname)) return
-  const { fired } = tx.setup.site?.().state.alerts[toRecordKey('WatchdogDnsFailing', '')] ?? {}
-  const earlier = fired && tx.rows.findFiringIncident(fired.fingerprint)
-  if (earlier !== undefined && earlier.labels.guest === labels.guest) assignIncidentToProblem(tx, earlier)
 }
 
 /** A boot that sticks prolongs the guest's stop, even if other guests share the problem of that stop. */

@@ -27,9 +27,11 @@ import {
   type RestartContext,
   type WatchedGuest,
 } from '../../../core/guests/applications/restart-evidence.ts'
+import { ROUND_INTERVAL_MS } from '../../../core/guests/applications/schedule.ts'
 import { listSecureUrls } from '../../../core/guests/applications/secure-urls.ts'
 import { describeSideEffects } from '../../../core/guests/applications/side-effects.ts'
 import { findGlobalResetBlocker } from '../../../core/guests/recover.ts'
+import { isUplinkDown } from '../../../core/queries/network-faults.ts'
 import { failure } from '../../../core/result.ts'
 import {
   type ApplicationObservations,
@@ -41,6 +43,7 @@ import {
 } from '../../../core/state/features/applications.ts'
 import { memoizeByIdentity } from '../../../core/state/memoize.ts'
 import type { ServiceChange, State } from '../../../core/state/types.ts'
+import { elapsedMs, type Instant, MINUTE_MS } from '../../../core/time.ts'
 import type { ChoiceOutcome } from '../../../ports/applications.ts'
 import type { GuestMonitorDeps } from '../deps.ts'
 import type { GuestTracker } from '../tracker.ts'
@@ -49,6 +52,8 @@ import { FirstScan } from './first-scan.ts'
 const NO_OBSERVATIONS: ApplicationObservations = { health: {} }
 /** An order can end these holds between two rounds, so a prediction reads them from the state. */
 const HOLDS_OF_ORDERS = ['paused', 'dry-run']
+/** A name server gets four minutes to recover. The internet may have returned up to a round after it was last seen away. */
+const AFTER_INTERNET_MS = 4 * MINUTE_MS + ROUND_INTERVAL_MS
 const NOT_LEADER = failure('not-leader', 'This instance is not the leader. Make the choice on the one that is.')
 const NOT_SAVED = failure(
   'store-unavailable',
@@ -67,6 +72,8 @@ export class ApplicationTracker implements ApplicationFacts {
   readonly #uncheckedIds = new Set<string>()
   /** The last gap in watching, on the wall clock. This instance has watched since its end. */
   #gap: Span | undefined
+  /** The latest round in which the internet was away. */
+  #internetAwayAt: Instant | undefined
   readonly #listStoredTrouble = memoizeByIdentity((records: State['guestApplications']) => {
     const prefix = this.#vms.keyOf('')
     return Object.entries(records)
@@ -118,10 +125,11 @@ export class ApplicationTracker implements ApplicationFacts {
     const { record, now } = watched
     const watchedMs = this.#getWatchedMs()
     const history = isInterrupted(watchedMs, now.wallMs) ? endHistory(record.history, watchedMs) : record.history
-    const report = buildApplicationReport(
-      { ...watched, record: { ...record, history } },
-      findLastingBlocker(watched, watch.cluster, state(), applications.facts()),
-    )
+    const blocker = findLastingBlocker(watched, watch.cluster, state(), applications.facts())
+    const report = {
+      ...buildApplicationReport({ ...watched, record: { ...record, history } }, blocker),
+      isInternetAway: this.#isInternetAway(),
+    }
     if (gate?.getRefusalReason() === undefined) return report
     const excuse = { code: 'not-leader', sentence: 'Only the leading instance probes applications.' }
     return { ...report, excuse, notWatched: report.notWatched && excuse }
@@ -165,7 +173,14 @@ export class ApplicationTracker implements ApplicationFacts {
 
   createRestartContext(surroundings: Surroundings): RestartContext {
     const guests = surroundings.model.guests.map((guest) => this.get(guest))
-    return { ...surroundings, failedGuests: listFailedGuests(guests, surroundings) }
+    const failedGuests = listFailedGuests(guests, surroundings)
+    return { ...surroundings, failedGuests, isInternetAway: this.#isInternetAway() }
+  }
+
+  #isInternetAway(): boolean {
+    const { state, clock } = this.#deps
+    if (isUplinkDown(state())) return true
+    return this.#internetAwayAt !== undefined && elapsedMs(this.#internetAwayAt, clock.now()) < AFTER_INTERNET_MS
   }
 
   createRestartPredictor(
@@ -231,6 +246,7 @@ export class ApplicationTracker implements ApplicationFacts {
     const { guests } = surroundings.model
     const now = clock.now()
     const watchedMs = this.#getWatchedMs()
+    if (isUplinkDown(surroundings.state)) this.#internetAwayAt = now
     const hasGap = isInterrupted(watchedMs, now.wallMs)
     if (hasGap || this.#gap === undefined) this.#gap = { fromMs: watchedMs, untilMs: now.wallMs }
     this.#endHistoriesExcept(hasGap ? [] : guests, watchedMs)

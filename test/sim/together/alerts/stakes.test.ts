@@ -205,11 +205,14 @@ deepTest('the plugs of a hub whose guest was shut down are not said to have a ne
   expect(posts().at(-1).text).toMatch(/WARNING The power device .*Its hub is guest hass .*, which is stopped/s)
 })
 
-deepTest('the reboot of the node that runs the name server makes no sound', async () => {
+deepTest('the reboot of the node that runs an unwatched name server makes no sound', async () => {
   const { site, act, wait, posts, listFiring } = await open({ nodes: '3', nameServer: 'guest' })
-  site.world.hosts[0].bootMs = 5 * 60_000
+  const request = { cluster: 'main', guest: 'lxc/111', by: 'anna' }
+  const choice = { do: 'stop-watching', id: '53/udp' }
+  expect(site.watchdog.daemon.applicationChoices().choose(request, choice).ok).toBe(true)
+  site.world.hosts[0].bootMs = 7 * 60_000
   act('reboot', { host: 'pve1' })
-  expect(await wait(8, () => listFiring().includes('WatchdogDnsFailing'))).toBe(true)
+  expect(await wait(10, () => listFiring().includes('WatchdogDnsFailing'))).toBe(true)
   await wait(7)
   expect(posts().filter(({ message }) => !message.isSilent)).toEqual([])
 })

@@ -3,7 +3,9 @@ import { buildApplicationList } from '../../../../src/http/page/application-rows
 import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
 import { buildPreview } from '../../../../src/http/page/preview.ts'
 import { listApplicationViews } from '../../../../src/http/views/applications.ts'
+import { systemDns } from '../../../../src/io/dns/system.ts'
 import { letDnsRing } from '../sites/dns-choice.ts'
+import { dnsError } from '../sockets.ts'
 import { ADDRESS, ask, CHECKED, open } from './night.ts'
 import { DNS, openPihole, WEB } from './pihole.ts'
 
@@ -13,6 +15,7 @@ const RESTARTED = { discover: true, guests: [{ vmid: 103, restart: true }] }
 
 const listViews = ({ daemon, guest }) =>
   listApplicationViews(daemon()).find((view) => view.guest === guest.id).applications
+const listSounds = ({ phone }) => phone.posts.filter(({ isSilent, status }) => !isSilent && status !== 'resolved')
 /** Lists the open problems, each as the names of its alerts. */
 async function listProblems({ daemon }) {
   const { problems } = await createOverviewBuilder(daemon())()
@@ -63,15 +66,18 @@ test.each([
 })
 
 test.each([
-  ['its DNS', DNS, /The application in \S+ \(\d+\) is no longer/],
+  ['its DNS', DNS, /^DNS \(port 53\/udp\) in \S+ \(\d+\) is responding again/],
   ['its DNS and its web page', undefined, /The applications in \S+ \(\d+\) are no longer/],
-])('a name server that loses %s rings once, in one problem with the watchdog’s own alert', async (_, port, end) => {
+])('a name server that loses %s rings once, and the watchdog’s own lookups add no sound', async (_, port, end) => {
   const night = await openPihole()
   const { wait, act, phone } = night
   act('application-die', { port, how: 'timeout' })
   await wait(40)
   expect(phone.rings.map(({ text }) => text)).toEqual([expect.stringContaining('DNS (port 53/udp)')])
-  expect(await listProblems(night)).toEqual([expect.arrayContaining(['PveApplicationDown', 'WatchdogDnsFailing'])])
+  expect([listSounds(night).length, (await listProblems(night)).flat().includes('WatchdogDnsFailing')]).toEqual([
+    1,
+    false,
+  ])
   const { length } = phone.posts
   act('application-revive')
   await wait(10)
@@ -107,12 +113,50 @@ test('an application that dies soon after the DNS of its guest rings too, if oth
   expect(levels()).toEqual(['CRITICAL', 'CRITICAL'])
 })
 
-test('a DNS that only warns shares its problem with the watchdog’s own alert too', async () => {
+test.each([
+  ['only warns', 'unconfirm', 'PveApplicationMissing'],
+  ['is not watched', 'stop-watching', 'WatchdogDnsFailing'],
+])(
+  'if the DNS of the watchdog’s name server %s, its death gives one warning after six minutes',
+  async (_, choice, alert) => {
+    const night = await openPihole()
+    night.choose({ do: choice, id: DNS_ID })
+    night.act('application-die', { port: DNS })
+    await night.wait(5.5)
+    expect(listSounds(night)).toEqual([])
+    await night.wait(10)
+    expect(listSounds(night)).toMatchObject([{ severity: 'warning' }])
+    expect(await listProblems(night)).toEqual([[alert]])
+  },
+)
+
+test('a watched DNS does not hide another name server that is silent too', async () => {
   const night = await openPihole()
-  night.choose({ do: 'unconfirm', id: DNS_ID })
+  const { sockets } = night.site
+  const { query } = systemDns
+  sockets.replace(systemDns, 'servers', () => ['192.0.2.254'])
+  sockets.replace(systemDns, 'lookup', () => Promise.reject(dnsError('EAI_AGAIN')))
+  sockets.replace(systemDns, 'query', (servers, name) =>
+    servers[0] === '192.0.2.254' ? Promise.reject(dnsError('ETIMEOUT')) : query(servers, name),
+  )
   night.act('application-die', { port: DNS })
   await night.wait(10)
-  expect([night.phone.rings, (await listProblems(night)).length]).toEqual([[], 1])
+  expect((await listProblems(night)).flat().sort()).toEqual(['PveApplicationDown', 'WatchdogDnsFailing'])
+})
+
+test('a channel without an address is reported at once, and does not excuse the DNS that has died', async () => {
+  const { site, wait, act, phone } = await openPihole()
+  const deny = () => Promise.reject(dnsError('ENOTFOUND'))
+  const { lookup, query } = systemDns
+  site.sockets.replace(systemDns, 'lookup', deny)
+  site.sockets.replace(systemDns, 'query', deny)
+  await wait(1.5)
+  Object.assign(systemDns, { lookup, query })
+  act('application-die', { port: DNS })
+  await wait(1.5)
+  expect(phone.rings).toMatchObject([{ text: expect.stringContaining('no address is known') }])
+  await wait(7)
+  expect(phone.rings.slice(1)).toMatchObject([{ text: expect.stringContaining('DNS (port 53/udp)') }])
 })
 
 test('a DNS does not share the time for which its web page may be off', async () => {
@@ -151,21 +195,66 @@ test('if only its DNS returns after a restart was announced, a name server’s w
   expect([phone.rings.length, countReboots()]).toEqual([1, 0])
 })
 
-test('a DNS that may be off for an hour still shares its problem with the watchdog’s own alert', async () => {
+test('the watchdog’s own lookups do not cut short the time for which a DNS may be off', async () => {
   const night = await openPihole()
   night.choose({ do: 'set-down-after', id: DNS_ID, downAfterMs: 3_600_000 })
   night.act('application-die', { port: DNS })
-  await night.wait(70)
+  await night.wait(55)
+  expect(listSounds(night)).toEqual([])
+  await night.wait(15)
   expect([night.phone.rings.length, (await listProblems(night)).length]).toEqual([1, 1])
 })
 
-test('four minutes of an update give only the warning about the watchdog’s own name server', async () => {
+test('four minutes of an update give no message', async () => {
   const { wait, act, phone } = await openPihole({ restarts: true })
+  const { length } = phone.posts
   act('application-die', { survivesRestart: true })
   await wait(4)
   act('application-revive')
   await wait(20)
-  expect(phone.posts.filter(({ isSilent }) => !isSilent)).toMatchObject([{ severity: 'warning' }])
+  expect(phone.posts.slice(length)).toEqual([])
+})
+
+/** The essential DNS falls silent during half an hour without internet, which has just returned. */
+async function loseDnsWithInternet() {
+  const night = await openPihole({ restarts: true })
+  night.choose({ do: 'mark-essential', id: DNS_ID, isEssential: true })
+  night.site.network.isInternetDown = night.phone.isUnreachable = true
+  await night.wait(3)
+  night.act('application-die', { port: DNS, how: 'timeout', survivesRestart: true })
+  await night.wait(27)
+  night.site.network.isInternetDown = night.phone.isUnreachable = false
+  return night
+}
+
+test('a DNS that returns three minutes after the internet neither rings nor is restarted', async () => {
+  const night = await loseDnsWithInternet()
+  await night.wait(3)
+  night.act('application-revive')
+  await night.wait(20)
+  expect([night.phone.rings, night.countReboots(), await listProblems(night)]).toEqual([[], 0, []])
+})
+
+test('a DNS that stays dead after the internet has returned rings and is restarted', async () => {
+  const night = await loseDnsWithInternet()
+  await night.wait(4)
+  expect(night.phone.rings).toEqual([])
+  await night.wait(12)
+  expect([night.phone.rings.length, night.countReboots()]).toEqual([1, 1])
+})
+
+test.each([
+  ['only a DNS in another guest withholds no restart', DNS, ['reboot']],
+  ['a DNS and a web page in another guest withholds a restart', undefined, []],
+])('the loss of %s', async (_, port, expected) => {
+  const prepare = ({ cluster }) =>
+    cluster.guests.find(({ vmid }) => vmid === 101).applications.push({ port: DNS, protocol: 'dns' })
+  const { wait, act, requests } = await open(RESTARTED, { prepare })
+  await wait(3)
+  act('application-die')
+  act('application-die', { guest: 'postgres', port })
+  await wait(15)
+  expect(requests()).toEqual(expected)
 })
 
 test('a name server is not blamed for an hour without internet', async () => {

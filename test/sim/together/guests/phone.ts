@@ -3,6 +3,7 @@ import { isCriticalOrWorse } from '../../../../src/core/alert-catalog/severity.t
 import { plainText } from '../../../../src/drivers/channels/format.ts'
 import type { PressReader, PrivacyResult } from '../../../../src/ports/buttons.ts'
 import type { SendRequest } from '../../../../src/ports/notifier.ts'
+import { fakeSendFailure } from '../../../support/engine/alert-channel.ts'
 import type { Site } from '../site.ts'
 
 type PhoneStep = 'sending' | 'sent' | 'checking' | 'answering'
@@ -15,6 +16,7 @@ export class Phone {
   /** When the first message with a button arrived, in the site's time. */
   firstButtonMs: number | undefined
   readFailure: { sentence: string; isFinal?: boolean } | undefined
+  isUnreachable = false
   isPrivate = true
   isPrivacyUnknown = false
   losesAnswers = false
@@ -35,6 +37,7 @@ export class Phone {
         presses: this.#createReader(type === 'telegram' ? '42' : undefined),
         send: async (request, signal) => {
           if (this.#killingStep === 'sending') return this.#kill()
+          if (this.isUnreachable) return fakeSendFailure('unreachable')
           this.requests.push(request)
           if (request.buttons !== undefined) this.firstButtonMs ??= site.time.nowMs
           if (this.#killingStep === 'sent') return this.#kill()

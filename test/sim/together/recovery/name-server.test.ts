@@ -58,15 +58,26 @@ test('when the name server’s node hangs, an unused channel gets the alerts, al
   site.kill(5_000)
   site.act({ kind: 'hang', host: 'pve1' })
   await site.pass(2 * MINUTE_MS)
+  expect(ntfy[0]).toContain('It does not respond to ping.')
+  expect(site.faults).toEqual([])
+})
+
+test('a silent name server that is not watched as an application gets a warning after six minutes', async () => {
+  const rig = open()
+  const { site } = rig
+  await site.pass(2 * MINUTE_MS)
+  rig.isServerDown = true
+  await site.pass(6 * MINUTE_MS)
+  expect(firing(site)).toEqual([])
+  await site.pass(2 * MINUTE_MS)
   expect(site.watchdog.daemon?.state().alerts['WatchdogDnsFailing/']?.fired?.summary).toBe(
     'The name server app (192.0.2.102) is down',
   )
-  expect(ntfy[0]).toContain('It does not respond to ping.')
   expect(firing(site)).toEqual([
     'WatchdogDnsFailing warning: The name server 192.0.2.102, which is guest app (102) on pve1, is not responding. The watchdog uses the addresses that it remembers.',
   ])
-  expect(await site.pass(15 * MINUTE_MS, () => firing(site).length === 0)).toBe(true)
-  expect(site.faults).toEqual([])
+  rig.isServerDown = false
+  expect(await site.pass(3 * MINUTE_MS, () => firing(site).length === 0)).toBe(true)
 })
 
 deepTest('a channel without any address is blamed on the name server, not on the internet connection', async () => {
