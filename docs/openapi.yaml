@@ -2301,6 +2301,7 @@ paths:
                             isAllowed: { type: boolean }
                             isConfigured: { type: boolean, description: whether the configuration sets `isAllowed` }
                             canBeAllowed: { description: "set if restarts are not allowed yet, and would be possible", type: boolean, const: true }
+                            marksDnsEssential: { description: set if allowing restarts would mark the guest’s DNS as essential, type: boolean, const: true }
                             hold:
                               description: why the guest would not be restarted
                               type: object

@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises'
 import type { GuestApplicationsView } from '../../api/applications.ts'
 import { resolveRunsIn } from '../../config/runs-in.ts'
 import { formatCount, formatShortList } from '../../core/format.ts'
-import { DNS_RESTART_RULE, describeUnanswered } from '../../core/guests/applications/wording.ts'
+import { DNS_RESTART_RULE, describeEssentialDns, describeUnanswered } from '../../core/guests/applications/wording.ts'
 import { MINUTE_MS } from '../../core/time.ts'
 import type { Client, Reply } from '../client.ts'
 import { requesterName } from '../orders.ts'
@@ -112,7 +112,7 @@ async function askWhichRing(session: SetupSession, guests: readonly GuestApplica
   return choices.map(({ value, application }) => ({ ...application, rings: ringing.includes(value) }))
 }
 
-async function askWhichRestart(session: SetupSession, guests: readonly GuestApplicationsView[]) {
+export async function askWhichRestart(session: SetupSession, guests: readonly GuestApplicationsView[]) {
   const { dialogue } = session
   const candidates = guests.filter(({ restart }) => restart.canBeAllowed)
   if (guests.some(({ restart }) => restart.hold?.code === 'privilege')) {
@@ -129,6 +129,8 @@ async function askWhichRestart(session: SetupSession, guests: readonly GuestAppl
   )
   if (candidates.some(({ applications }) => applications.some(({ protocol }) => protocol === 'dns')))
     dialogue.print('plain', DNS_RESTART_RULE)
+  for (const view of candidates.filter(({ restart }) => restart.marksDnsEssential))
+    dialogue.print('plain', describeEssentialDns(labelGuest(session, view)))
   const allowed = await dialogue.multiselect(
     'Which guests may be restarted first, before you are rung?',
     candidates.map((view) => ({ value: toGuestKey(view), label: labelGuest(session, view) })),

@@ -9,7 +9,7 @@ import { indexGuestsById } from '../../core/cluster/guest-state.ts'
 import { capitalize, formatGuestName, stripFinalPeriod } from '../../core/format.ts'
 import { withName } from '../../core/guests/applications/names.ts'
 import { formatApplication, toApplication } from '../../core/guests/applications/ports.ts'
-import { DNS_RESTART_RULE } from '../../core/guests/applications/wording.ts'
+import { DNS_RESTART_RULE, describeEssentialDns } from '../../core/guests/applications/wording.ts'
 import { chooseGuestRemedy, isCancellable } from '../../core/guests/remedies.ts'
 import type { Application, ApplicationReply } from '../../core/state/features/applications.ts'
 import { getEffectiveMode } from '../../core/state/initial.ts'
@@ -212,6 +212,7 @@ function previewRestartConsent(state: State, subject: string, views: readonly Gu
       ...(views.some(({ applications }) => applications.some(({ protocol }) => protocol === 'dns'))
         ? [DNS_RESTART_RULE]
         : []),
+      ...views.flatMap(({ title, restart }) => (restart.marksDnsEssential ? describeEssentialDns(title) : [])),
     ],
     against: [
       ...views.flatMap(({ title, restart: { hold } }) =>
@@ -219,7 +220,7 @@ function previewRestartConsent(state: State, subject: string, views: readonly Gu
       ),
       ...(getEffectiveMode(state) === 'act' ? [] : ['Nothing is restarted in dry-run mode.']),
     ],
-    facts: views.map(({ title, restart }) => [title, restart.hold?.code]),
+    facts: views.map(({ title, restart }) => [title, restart.hold?.code, restart.marksDnsEssential]),
   }
 }
 

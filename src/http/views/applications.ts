@@ -55,6 +55,7 @@ export function toGuestView({ cluster, at }: ClusterModel, report: GuestReport):
       isAllowed: report.mayRestart,
       isConfigured: report.isRestartConfigured,
       canBeAllowed: isConsentOffered(report) || undefined,
+      marksDnsEssential: report.consentMarksDns || undefined,
       hold: mapDefined(report.restartHold ?? restartWait?.hold, toReason),
       stage: restart?.wasCancelled ? 'cancelled' : restart?.stage,
       since: mapDefined(restart?.at.wallMs, toIsoTimestamp),

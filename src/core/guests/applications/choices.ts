@@ -12,6 +12,7 @@ import {
 import type { ServiceChange, State } from '../../state/types.ts'
 import { listLearning } from './health.ts'
 import { listAsChosen } from './listing.ts'
+import { findDnsToMarkEssential } from './name-servers.ts'
 import { withName } from './names.ts'
 import { explainForbiddenPort, formatApplication, type PortCheck, toApplication } from './ports.ts'
 import { avoidsLogin } from './protocols.ts'
@@ -43,11 +44,7 @@ const NOT_WATCHED = failure('not-applicable', 'This application is not watched y
 
 export function applyChoice(guest: GuestApplications, choice: ApplicationChoice): ChoiceResult {
   if (choice.do === 'add') return addApplication(guest, choice)
-  if (choice.do === 'allow-restart') {
-    if (guest.policy.mayRestart !== undefined) return CONFIGURED
-    const record = { ...guest.record, mayRestart: choice.isAllowed, chosenMs: guest.now.wallMs }
-    return { ok: true, record, clause: `turned ${choice.isAllowed ? 'on' : 'off'} restarts for dead applications in` }
-  }
+  if (choice.do === 'allow-restart') return allowRestart(guest, choice.isAllowed)
   const application = [...listAsChosen(guest), ...listLearning(guest)].find(({ id }) => id === choice.id)
   if (application === undefined) return failure('not-found', 'The guest has no such application.')
   switch (choice.do) {
@@ -73,6 +70,17 @@ export function applyChoice(guest: GuestApplications, choice: ApplicationChoice)
         isEssential ? 'set the mark "essential" on' : 'removed the mark "essential" from',
       )
     }
+  }
+}
+
+function allowRestart(guest: GuestApplications, isAllowed: boolean): ChoiceResult {
+  if (guest.policy.mayRestart !== undefined) return CONFIGURED
+  const dns = isAllowed ? findDnsToMarkEssential(guest) : undefined
+  const applications = guest.record.applications.map((each) => (each === dns ? { ...each, isEssential: true } : each))
+  return {
+    ok: true,
+    record: { ...guest.record, applications, mayRestart: isAllowed, chosenMs: guest.now.wallMs },
+    clause: `turned ${isAllowed ? 'on' : 'off'} restarts for dead applications${dns ? ', and marked the DNS as essential,' : ''} in`,
   }
 }
 

@@ -13,6 +13,7 @@ import {
   measureFailingMs,
 } from './health.ts'
 import { listApplications } from './listing.ts'
+import { findDnsToMarkEssential } from './name-servers.ts'
 import { withName } from './names.ts'
 import { buildApplicationUrl, formatApplication } from './ports.ts'
 import { chooseProtocol, findShallowAnswer, isRedirectToDeadPort } from './protocols.ts'
@@ -36,6 +37,7 @@ export function buildApplicationReport(watched: WatchedGuest, lastingBlocker: Ho
     downAfterMs: policy.downAfterMs,
     mayRestart: mayRestart(watched),
     isRestartConfigured: policy.mayRestart !== undefined,
+    consentMarksDns: findDnsToMarkEssential(watched) !== undefined,
     restart: record.restart,
     isRebootOutstanding: record.rebootRequestedS !== undefined,
     restartedOutageMs: record.restartedOutageMs,

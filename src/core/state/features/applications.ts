@@ -440,6 +440,8 @@ export type ApplicationReport = {
   readonly downAfterMs?: number
   readonly mayRestart: boolean
   readonly isRestartConfigured: boolean
+  /** Whether allowing restarts would mark the guest's DNS as essential. */
+  readonly consentMarksDns?: boolean
   /** Set while the internet is away, and for four minutes after. */
   readonly isInternetAway?: boolean
   readonly isRebootOutstanding?: boolean

@@ -14,6 +14,7 @@ import { measureUptimeMs, type Surroundings } from '../../../core/guests/applica
 import { listWatched } from '../../../core/guests/applications/health.ts'
 import { followHistory } from '../../../core/guests/applications/history.ts'
 import { finishRecord, listLostRings } from '../../../core/guests/applications/migrated.ts'
+import { findDnsToMarkEssential } from '../../../core/guests/applications/name-servers.ts'
 import { withName } from '../../../core/guests/applications/names.ts'
 import { predictRestart } from '../../../core/guests/applications/outlook.ts'
 import { endHistory, isInterrupted, type Span } from '../../../core/guests/applications/periods.ts'
@@ -362,9 +363,12 @@ export function allowRestarts(targets: readonly TrackedGuest[], deps: WriteDeps,
     if (!result.ok) return failure(result.code, `${formatGuestName(guest)}: ${result.sentence}`)
     changes.push(tracker.toChange(guest.id, result.record))
   }
-  const names = formatShortList(targets.map(({ guest }) => formatGuestName(guest)))
+  const listNames = (some: readonly TrackedGuest[]) => formatShortList(some.map(({ guest }) => formatGuestName(guest)))
+  const marked = targets.filter(({ tracker, guest }) => findDnsToMarkEssential(tracker.get(guest)) !== undefined)
+  const marks = marked.length === 0 ? '' : `, and marked the DNS in ${listNames(marked)} as essential`
+  const sentence = `${by} turned on restarts for dead applications in ${listNames(targets)}${marks}.`
   const trackers = targets.map(({ tracker }) => tracker)
-  return writeTogether(trackers, changes, `${by} turned on restarts for dead applications in ${names}.`, deps)
+  return writeTogether(trackers, changes, sentence, deps)
 }
 
 /** Stores the choices about several guests in one write, so that either all are stored or none is. */

@@ -11,6 +11,7 @@ import { DNS, openPihole, WEB } from './pihole.ts'
 
 const DNS_ID = '53/udp'
 const PIHOLE = { applications: [{ port: 8096 }, { port: DNS, protocol: 'dns' }] }
+const ALLOW = { do: 'allow-restart', isAllowed: true }
 const RESTARTED = { discover: true, guests: [{ vmid: 103, restart: true }] }
 
 const listViews = ({ daemon, guest }) =>
@@ -328,13 +329,32 @@ test('the page offers restarts for a name server, and explains them', async () =
   const findRows = async () =>
     (await ask(night, buildApplicationList)).guests.find(({ guest }) => guest === night.guest.id)
   expect(await findRows()).toMatchObject({ isConsentOffered: true })
-  const choice = { do: 'allow-restart', isAllowed: true }
-  const action = { order: 'choose-application', cluster: 'main', guest: night.guest.id, choice }
+  const action = { order: 'choose-application', cluster: 'main', guest: night.guest.id, choice: ALLOW }
   const { will } = (await ask(night, (daemon) => buildPreview(daemon, action))).value
-  expect(will.join(' ')).toMatch(/A DNS that responds does not count.*essential only if.*once its DNS is down too/)
-  night.choose(choice)
+  expect(will.join(' ')).toMatch(/A DNS that responds does not count.*once its DNS is down too\.$/)
+  night.choose(ALLOW)
   expect((await findRows()).applications.map(({ url, outlook }) => [url, outlook.label])).toEqual([
     [undefined, 'Only warns, restarts if all fail'],
     [`http://${ADDRESS}:8096/`, 'Only warns, restarts if all fail'],
   ])
+})
+
+test.each([
+  ['one guest', (request) => ({ order: 'choose-application', ...request, choice: ALLOW })],
+  ['several guests', (request) => ({ order: 'allow-restarts', guests: [request] })],
+])('the dialog for %s names the mark with which a dead DNS is restarted despite its web page', async (_, toAction) => {
+  const applications = [{ port: 80 }, { port: DNS, protocol: 'dns' }]
+  const night = await open({ discover: true }, { guest: { applications } })
+  await night.wait(3)
+  const request = { cluster: 'main', guest: night.guest.id }
+  const action = toAction(request)
+  const { will } = (await ask(night, (daemon) => buildPreview(daemon, action))).value
+  expect(will.at(-1)).toMatch(/minecraft \(103\) marks its DNS as essential.*"Mark as not essential"/)
+  const reply = action.guests ? night.daemon().applicationChoices().allowRestarts([request], 'anna') : night.choose(ALLOW)
+  expect(reply.sentence).toMatch(/marked the DNS .*as essential/)
+  night.site.kill(5_000)
+  await night.wait(2)
+  night.act('application-die', { port: DNS })
+  await night.wait(15)
+  expect([night.requests(), night.levels().includes('CRITICAL')]).toEqual([['reboot'], false])
 })
