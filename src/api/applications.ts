@@ -75,7 +75,10 @@ const guestApplicationsSchema = z.object({
     isAllowed: z.boolean(),
     isConfigured: z.boolean().describe('whether the configuration sets `isAllowed`'),
     canBeAllowed: z.literal(true).optional().describe('set if restarts are not allowed yet, and would be possible'),
-    marksDnsEssential: z.literal(true).optional().describe('set if allowing restarts would mark the guest’s DNS as essential'),
+    marksDnsEssential: z
+      .literal(true)
+      .optional()
+      .describe('set if allowing restarts would mark the guest’s DNS as essential'),
     hold: reasonSchema.optional().describe('why the guest would not be restarted'),
     stage: z.enum(RESTART_STAGES).optional().describe('how far the restart of the current outage is'),
     since: isoTimestampSchema.optional().describe('when that stage began'),

@@ -346,7 +346,7 @@ export const EVENT_CODES = {
   ],
   'dns-ring-ended': [
     'warning',
-    'The DNS of a guest only warns since an upgrade, because its owner has not let it ring.',
+    'The DNS of a guest only warns or is not watched since an upgrade, because its owner has not let it ring.',
   ],
   'applications-changed': ['info', 'An operator has changed how the applications of a guest are watched.'],
   'guest-recovering': ['warning', 'A hung VM is being reset.'],

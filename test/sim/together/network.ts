@@ -17,6 +17,8 @@ export class Network {
   switchChangedAtMs = Number.NEGATIVE_INFINITY
   /** Whether the provider's line is down, while the router still responds. */
   isInternetDown = false
+  /** The name server to which the router sends every DNS query for another subnet. Its reply has the address that was asked. */
+  dnsRedirectedTo: string | undefined
   /** The share of probes and requests that are lost. */
   lossRate = 0
   /** The time that Proxmox and the power devices need to reply to a read. */

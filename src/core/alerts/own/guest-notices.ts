@@ -19,7 +19,7 @@ export const GUEST_NOTICES = {
   ProxmoxGuestDnsOnlyWarns: notice({
     severity: 'warning',
     about: 'guest',
-    means: 'The DNS of a guest rang before an upgrade of the watchdog, and now only warns.',
+    means: 'The DNS of a guest rang before an upgrade of the watchdog, and now only warns or is no longer watched.',
     events: ['dns-ring-ended'],
     summary: firstClause,
   }),

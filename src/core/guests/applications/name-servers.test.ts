@@ -18,7 +18,10 @@ test.each([
   ['has another application', withRecord([DNS, web(80), web(8096)])],
   ['has another application that is not watched', withRecord([DNS, web(80), web(8096, { isIgnored: true })])],
   ['has another in the configuration', { ...PIHOLE, policy: { discovers: true, checks: [web(8096)] } }],
-  ['has another that is being learned', { ...PIHOLE, observations: { health: { 8096: { reply: { outcome: 'answered' } } } } }],
+  [
+    'has another that is being learned',
+    { ...PIHOLE, observations: { health: { 8096: { reply: { outcome: 'answered' } } } } },
+  ],
   ['has a DNS that is not watched', withRecord([{ ...DNS, isIgnored: true }, web(80)])],
   ['could be restarted already', withRecord([DNS, web(80)], { mayRestart: true })],
 ])('allowing restarts marks nothing in a guest that %s', (_, guest) => {
@@ -26,7 +29,12 @@ test.each([
 })
 
 test('a mark that the owner has removed does not return with a later consent', () => {
-  const choices = [ALLOW, { do: 'mark-essential', id: DNS_ID, isEssential: false }, { ...ALLOW, isAllowed: false }, ALLOW]
+  const choices = [
+    ALLOW,
+    { do: 'mark-essential', id: DNS_ID, isEssential: false },
+    { ...ALLOW, isAllowed: false },
+    ALLOW,
+  ]
   expect(choices.reduce(choose, PIHOLE).record.applications).toContainEqual({ ...DNS, isEssential: false })
 })
 

@@ -1,12 +1,42 @@
+import type { GuestModel } from '../../cluster/model-types.ts'
+import { getDependencies, listServicesAt } from '../../dependencies/queries.ts'
+import { findSubnet, ROUTED } from '../../dependencies/subnets.ts'
 import type { Application, ApplicationReport, GuestApplications } from '../../state/features/applications.ts'
+import type { State } from '../../state/types.ts'
 import { listLearning } from './health.ts'
 import { listAsChosen } from './listing.ts'
+import { withName } from './names.ts'
 import { DNS_ID } from './ports.ts'
 
 // This file has the rules that apply only to the DNS of a guest.
 
 /** Pi-hole, AdGuard Home and Technitium have their web pages on these ports. */
 const PAGE_PORTS = [80, 443, 5380]
+const PAGE_NAMES = /\b(?:pi-?hole|adguard|technitium)\b/i
+
+export const isNameServerTag = (tag: string) => /^provides-name-server(?:\.|$)/i.test(tag)
+
+/** Reports whether a guest is the watchdog's name server, or is tagged as one. */
+export function isNameServer({ id, tags }: GuestModel, cluster: string, state: State): boolean {
+  const services = listServicesAt(getDependencies(state), { cluster, guest: id })
+  return services.some(({ kind }) => kind === 'name-server') || tags.some(isNameServerTag)
+}
+
+/**
+ * Reports whether a reply from port 53 can be taken for the guest's own. A router may answer DNS for every address behind it,
+ * so a guest in another subnet needs a further sign that it is a name server.
+ */
+export function mayHaveDns(
+  watched: GuestApplications & { readonly guest: GuestModel },
+  cluster: string,
+  state: State,
+): boolean {
+  const { guest, record, observations } = watched
+  const address = observations.address ?? record.address
+  if (address === undefined || findSubnet(getDependencies(state), [address]) !== ROUTED) return true
+  const pageNames = listAsChosen(watched).flatMap((each) => withName(record, { ...each, name: undefined }).name ?? [])
+  return isNameServer(guest, cluster, state) || pageNames.some((name) => PAGE_NAMES.test(name))
+}
 
 /** Reports whether a silent name server is left to its application. One that answers or cannot be probed would report nothing. */
 export function isDnsFailureCovered({ applications }: ApplicationReport): boolean {

@@ -36,6 +36,7 @@ import {
   listWatched,
   wasUnavailableInThisRun,
 } from './health.ts'
+import { isNameServer, isNameServerTag } from './name-servers.ts'
 import { DNS_PORT } from './ports.ts'
 import { findRedirectTarget } from './protocols.ts'
 
@@ -156,13 +157,6 @@ export function findLastingBlocker(
   if (service !== undefined) return { code: 'needed', sentence: `It runs ${describeService(service)}.` }
   const tags = guest.tags.filter((tag) => !isDnsWatched || !isNameServerTag(tag))
   return checkProviderTag({ tags }) ?? checkOwnGuest(guest, cluster, state) ?? checkPrivilege(guest, facts)
-}
-
-export const isNameServerTag = (tag: string) => /^provides-name-server(?:\.|$)/i.test(tag)
-
-function isNameServer({ id, tags }: GuestModel, cluster: string, state: State): boolean {
-  const services = listServicesAt(getDependencies(state), { cluster, guest: id })
-  return services.some(({ kind }) => kind === 'name-server') || tags.some(isNameServerTag)
 }
 
 export function checkProviderTag({ tags }: Pick<GuestModel, 'tags'>): Hold | undefined {

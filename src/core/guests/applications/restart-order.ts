@@ -14,6 +14,7 @@ import type { Interruption, OrderWarning } from '../order-warnings.ts'
 import { findClusterResetBlocker } from '../recover.ts'
 import { findExcuse, type Surroundings } from './excuses.ts'
 import { findDown, isOnlyLooping, listWatched, wasUnavailableInThisRun } from './health.ts'
+import { isNameServerTag } from './name-servers.ts'
 import { DNS_ID, formatApplication } from './ports.ts'
 import { isRedirectToDeadPort } from './protocols.ts'
 import {
@@ -21,7 +22,6 @@ import {
   checkPrivilege,
   checkProviderTag,
   collectRestartEvidence,
-  isNameServerTag,
   type RestartContext,
   type WatchedGuest,
 } from './restart-evidence.ts'

@@ -1,13 +1,9 @@
 import { listNodeStorages } from '../../cluster/storage-problems.ts'
-import type {
-  Application,
-  ApplicationObservations,
-  ApplicationRecord,
-  GuestApplications,
-} from '../../state/features/applications.ts'
+import type { Application, ApplicationObservations, ApplicationRecord } from '../../state/features/applications.ts'
 import { findExcuse, findExcusingBackup, isOnlyAsleep, isRetired, type Surroundings } from './excuses.ts'
 import { listConfirmed, listLearning, listWatched, recordExcuse } from './health.ts'
 import { listScanTargets } from './mute-ports.ts'
+import { mayHaveDns } from './name-servers.ts'
 import type { WatchedGuest } from './restart-evidence.ts'
 import { dropUnreportedStalls, listBackupStorages, recordBackupStorages } from './stalls.ts'
 
@@ -56,8 +52,16 @@ function followFreeze({ guest, record }: WatchedGuest): ScopeChoice['record'] {
 }
 
 /** Lists what to probe in a guest whose scope has been recorded. */
-export function listProbeTargets(guest: GuestApplications, isScanned: boolean): Application[] {
+export function listProbeTargets(
+  guest: WatchedGuest,
+  isScanned: boolean,
+  { model, state }: Surroundings,
+): Application[] {
   const { isAsleep, backup } = guest.observations
   if (isAsleep || backup !== undefined) return listConfirmed(guest)
-  return [...listWatched(guest), ...(isScanned ? listScanTargets(guest) : listLearning(guest))]
+  if (!isScanned) return [...listWatched(guest), ...listLearning(guest)]
+  const scanned = listScanTargets(guest).filter(
+    ({ protocol }) => protocol !== 'dns' || mayHaveDns(guest, model.cluster, state),
+  )
+  return [...listWatched(guest), ...scanned]
 }

@@ -58,6 +58,8 @@ export type Application = ApplicationEndpoint & {
   readonly awaitsConfiguration?: boolean
   /** Set if a migration has ended its ring, until that has been reported. */
   readonly hasLostRing?: boolean
+  /** Set if a migration has found that a router may have answered for it, until it has been removed. */
+  readonly isDropped?: boolean
 }
 
 /** What the configuration says about the applications of one guest. */

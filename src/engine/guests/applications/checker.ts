@@ -12,6 +12,7 @@ import {
   updateRun,
 } from '../../../core/guests/applications/health.ts'
 import { followMutePorts } from '../../../core/guests/applications/mute-ports.ts'
+import { mayHaveDns } from '../../../core/guests/applications/name-servers.ts'
 import {
   chooseProtocol,
   detectProtocol,
@@ -96,7 +97,7 @@ export class ApplicationChecker {
       for (const { outageMs } of record.down) outagesMs.add(outageMs)
       this.#tracker.update(guest, record)
     }
-    await this.#readTitles(guests)
+    await this.#readTitles(guests, surroundings)
     for (const { guest } of due) this.#tracker.observe(guest, { checkedAt: startedAt })
     return due.map(({ guest }) => guest)
   }
@@ -118,14 +119,18 @@ export class ApplicationChecker {
     return reply ?? getReplyWithoutAddress(this.#tracker.get(guest))
   }
 
-  async #readTitles(guests: readonly GuestModel[]): Promise<void> {
+  async #readTitles(guests: readonly GuestModel[], { model, state }: Surroundings): Promise<void> {
     const due = guests.flatMap((guest) => {
       const watched = this.#tracker.get(guest)
       const { address: host, backup } = watched.observations
       if (host === undefined || backup !== undefined) return []
       return listTitlesToRead(watched).map((application) => ({ guest, target: { ...application, host } }))
     })
+    const isSearchedForDns = (guest: GuestModel) => mayHaveDns(this.#tracker.get(guest), model.cluster, state)
+    const skipped = due.map(({ guest }) => guest).filter((guest) => !isSearchedForDns(guest))
     await Promise.all(due.slice(0, MAX_TITLES).map(({ guest, target }) => this.#readTitle(guest, target)))
+    // A guest whose page has turned out to be that of a name server is scanned again at once, and keeps its first scan.
+    for (const guest of skipped.filter(isSearchedForDns)) this.#tracker.observe(guest, { scan: undefined })
   }
 
   async #readTitle(guest: GuestModel, target: ApplicationTarget): Promise<void> {
@@ -197,7 +202,7 @@ export class ApplicationChecker {
   ): Promise<void> {
     const plans = guests.map((guest) => {
       const watched = this.#tracker.get(guest)
-      const probes = listProbeTargets(watched, scanned.has(guest)).map((application) => ({
+      const probes = listProbeTargets(watched, scanned.has(guest), surroundings).map((application) => ({
         guest,
         application: { ...application, protocol: chooseProtocol(watched.record, application) },
       }))

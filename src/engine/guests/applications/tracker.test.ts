@@ -206,3 +206,18 @@ test.each([
   expect(state.guestApplications[guest.id].applications[0]).toEqual({ ...dns, choice })
   expect(events.map(({ code }) => code)).toEqual(codes)
 })
+
+test('a migrated DNS for which a router may have answered is removed from the store, and reported once', () => {
+  const { state, guest, events, pass, tracker } = open()
+  const applications = [
+    { id: '53/udp', protocol: 'dns', port: 53, path: '/', origin: 'found' },
+    { ...JELLYFIN, choice: 'ring' },
+  ]
+  const address = '198.51.100.30'
+  state.dependencies = { site: { subnets: ['192.0.2.50/24'], services: [] } }
+  state.guestApplications[guest.id] = upgradeRow('guestApplications', { ...GUEST.record, address, applications })
+  tracker.observe(guest, { address })
+  pass(1)
+  expect(state.guestApplications[guest.id].applications.map(({ id }) => id)).toEqual([JELLYFIN.id])
+  expect(events.map(({ code }) => code)).toEqual(['dns-ring-ended'])
+})

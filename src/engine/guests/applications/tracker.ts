@@ -13,7 +13,7 @@ import {
 import { measureUptimeMs, type Surroundings } from '../../../core/guests/applications/excuses.ts'
 import { listWatched } from '../../../core/guests/applications/health.ts'
 import { followHistory } from '../../../core/guests/applications/history.ts'
-import { finishRecord, listLostRings } from '../../../core/guests/applications/migrated.ts'
+import { finishRecord, isUnsettled, listLostRings, listSettled } from '../../../core/guests/applications/migrated.ts'
 import { findDnsToMarkEssential } from '../../../core/guests/applications/name-servers.ts'
 import { withName } from '../../../core/guests/applications/names.ts'
 import { predictRestart } from '../../../core/guests/applications/outlook.ts'
@@ -140,14 +140,15 @@ export class ApplicationTracker implements ApplicationFacts {
     const { id, vmid } = guest
     const { discovers, guests } = this.#deps.applications.policy()
     const policy = guests.get(vmid) ?? { discovers, checks: [] }
-    return {
+    const stored = {
       guest,
       policy,
-      record: finishRecord(this.#getRecord(id), policy),
+      record: this.#getRecord(id),
       observations: this.#observations.get(id) ?? NO_OBSERVATIONS,
       uptimeMs: measureUptimeMs(guest, this.#vms.getState(id), now),
       now,
     }
+    return { ...stored, record: finishRecord(stored, this.#deps.watch.cluster, this.#deps.state()) }
   }
 
   /** Returns a guest as it would be after a choice. A choice that would be refused changes nothing. */
@@ -264,10 +265,9 @@ export class ApplicationTracker implements ApplicationFacts {
 
   /** Stores what the configuration has completed, and reports a ring that was lost. A crash in between repeats the report. */
   #settleMigration({ guest, record }: WatchedGuest): void {
-    const { applications } = this.#getRecord(guest.id)
-    if (!applications.some(({ awaitsConfiguration, hasLostRing }) => awaitsConfiguration || hasLostRing)) return
+    if (!this.#getRecord(guest.id).applications.some(isUnsettled)) return
     for (const event of listLostRings(record, guest)) this.#vms.report(guest, event)
-    this.update(guest, { applications: record.applications.map(({ hasLostRing: _, ...application }) => application) })
+    this.update(guest, { applications: listSettled(record) })
   }
 
   /** Notes on a standby that the leader is watching, so that a takeover leaves no gap in the history. */

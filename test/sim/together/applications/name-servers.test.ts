@@ -350,7 +350,9 @@ test.each([
   const action = toAction(request)
   const { will } = (await ask(night, (daemon) => buildPreview(daemon, action))).value
   expect(will.at(-1)).toMatch(/minecraft \(103\) marks its DNS as essential.*"Mark as not essential"/)
-  const reply = action.guests ? night.daemon().applicationChoices().allowRestarts([request], 'anna') : night.choose(ALLOW)
+  const reply = action.guests
+    ? night.daemon().applicationChoices().allowRestarts([request], 'anna')
+    : night.choose(ALLOW)
   expect(reply.sentence).toMatch(/marked the DNS .*as essential/)
   night.site.kill(5_000)
   await night.wait(2)
@@ -358,3 +360,21 @@ test.each([
   await night.wait(15)
   expect([night.requests(), night.levels().includes('CRITICAL')]).toEqual([['reboot'], false])
 })
+
+test.each([
+  ['Jellyfin', [], false],
+  ['Pi-hole minecraft', [], true],
+  ['Jellyfin', ['provides-name-server'], true],
+])(
+  'behind a router that answers DNS, a guest with the page %s and the tags %j has a DNS at the first scan: %s',
+  async (title, tags, hasDns) => {
+    const guest = { tags, addresses: ['198.51.100.30'], applications: [{ port: 80, title }] }
+    const prepare = ({ network, surroundings }) => (network.dnsRedirectedTo = surroundings.gateway)
+    const night = await open({ discover: true }, { guest, prepare })
+    await night.wait(3)
+    expect(listViews(night).map(({ id, state }) => `${id} ${state}`)).toEqual([
+      ...(hasDns ? ['53/udp up'] : []),
+      '80 up',
+    ])
+  },
+)

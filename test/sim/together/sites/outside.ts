@@ -47,7 +47,9 @@ function listNameServers(spec: SiteSpec): string[] {
 /** Of the guests, only the site's name servers and those with a `dns` application answer queries. */
 function replaceResolver(site: Site, nameServers: readonly string[]): void {
   const { sockets, network, world, cluster } = site
-  const send = (server: string) => {
+  const send = (asked: string) => {
+    const isThroughRouter = network.isInOtherSubnet(asked) && network.isRouting
+    const server = isThroughRouter ? (network.dnsRedirectedTo ?? asked) : asked
     if (!network.reaches(server)) return 'silence'
     const { guest } = findAddressOwner(cluster, server)
     const hasApplication = guest?.applications.some(({ protocol }) => protocol === 'dns')
