@@ -314,6 +314,14 @@ groups:
           summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} has stopped responding during its backup'
           description: An application that rings has not responded for an hour (or a longer `downAfter`) during the backup of its guest. Open the backup’s task log. If it is not making progress, stop the task.
           runbook_url: docs/runbook.md#pveapplicationstalled
+      - alert: PveDnsNotResolving
+        expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveDnsNotResolving"})
+        labels:
+          severity: warning
+        annotations:
+          summary: The DNS in {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} does not resolve outside names
+          description: A DNS that used to resolve outside names responds, but has failed to resolve one for six minutes while the internet works. Check the servers that it forwards to.
+          runbook_url: docs/runbook.md#pvednsnotresolving
       - alert: PveGuestAddressLost
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestAddressLost"})
         for: 15m

@@ -108,7 +108,7 @@ export class NameService {
     // The ring of an application cannot reach a channel without an address, so that is always reported here.
     const reported = blocked.length > 0 ? silent : silent.filter((server) => !this.#isLeftToApplication(server))
     const isForwarding = failed > 0 && silent.length === 0
-    const failure = isForwarding ? describeUnresolved(failed === names.length) : describeSilence(reported)
+    const failure = isForwarding ? this.#describeUnresolved(failed === names.length) : describeSilence(reported)
     const nowMs = this.#deps.clock.now().monoMs
     this.#failingSinceMs = failure && (this.#failingSinceMs ?? nowMs)
     if (failure === undefined) this.#report(false, 'Names are being resolved again.')
@@ -118,6 +118,15 @@ export class NameService {
     } else if (nowMs - (this.#failingSinceMs ?? nowMs) >= DOWN_AFTER_MS)
       this.#report(true, `${failure.cause} The watchdog uses the addresses that it remembers.`, failure.labels)
     return failed === 0 && silent.length === 0
+  }
+
+  #describeUnresolved(haveAllFailed: boolean): Failure {
+    const [only, ...others] = listServices(getDependencies(this.#deps.state()), 'name-server')
+    const provider = others.length === 0 ? only?.providers[0] : undefined
+    const server = only && provider ? describeServer({ address: only.name, provider }) : 'The name server'
+    return {
+      cause: `${server} responds, but cannot resolve ${haveAllFailed ? 'any' : 'some'} of the configured names. Check the servers that it forwards to.`,
+    }
   }
 
   /** An alert that has fired goes on, because its end would say that the server works. */
@@ -159,11 +168,5 @@ function describeSilence(servers: readonly NameServer[]): Failure | undefined {
   return {
     cause: servers.map((server) => `${describeServer(server)} is not responding.`).join(' '),
     labels: { server: first.address, ...(cluster && guest && { cluster, guest: guest.id, name: guest.name }) },
-  }
-}
-
-function describeUnresolved(haveAllFailed: boolean): Failure {
-  return {
-    cause: `The name server responds, but cannot resolve ${haveAllFailed ? 'any' : 'some'} of the configured names. Check the servers that it forwards to.`,
   }
 }

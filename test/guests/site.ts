@@ -89,6 +89,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
       facts: () => ({}),
       probe: async () => new Map(),
       readTitle: async () => '',
+      askForOutsideName: async () => undefined,
       listTakenAddresses: () => ({ reserved: new Set(), otherClusters: new Set() }),
       readAnnouncement: () => undefined,
     },

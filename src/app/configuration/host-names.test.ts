@@ -3,7 +3,7 @@ import { CHANNELS, DEVICES, HEARTBEATS, KEY, key, url } from '../../../test/supp
 import { InMemorySecret, Secret } from '../../config/secret.ts'
 import { readDependencySources } from '../dependencies/sources.ts'
 import { REGISTRIES } from '../registry.ts'
-import { extractHosts, listConfiguredNames } from './host-names.ts'
+import { extractHosts, listChannelServices, listConfiguredNames } from './host-names.ts'
 import { loadConfiguration } from './load.ts'
 
 /** A short URL of each scheme, and the server that it stands for. */
@@ -75,6 +75,18 @@ test('a token in the host name of a secret URL is resolved, but not stored in th
   const channels = [{ name: 'hook', type: 'webhook', url }]
   const heartbeats = [{ name: 'beat', type: 'url', url }]
   expect(listNames({ hosts, channels, heartbeats }, `https://${KEY}.hooks.test/`)).toEqual([`${KEY}.hooks.test`])
+})
+
+test('the host of a plain webhook is kept from the name servers in guests, also in a short URL', () => {
+  vi.stubEnv('KEY', `https://${KEY}.hooks.test/`)
+  vi.stubEnv('URL', `generic://${KEY}.hooks.test/`)
+  const channels = [
+    { name: 'hook', type: 'webhook', url: key },
+    { name: 'short', type: 'url', url },
+    { name: 'ntfy', type: 'ntfy', topic: 'lab' },
+  ]
+  const loaded = loadConfiguration({ file: '/etc/watchdog.yaml', text: JSON.stringify({ hosts, channels }), env: {} })
+  expect(loaded.configuration.alerting.channels.flatMap(listChannelServices)).toEqual(['ntfy.sh'])
 })
 
 test('the names of hosts come first, followed by those of everything else that the watchdog connects to', () => {

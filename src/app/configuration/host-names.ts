@@ -34,10 +34,20 @@ export function listSiteHosts(configuration: Configuration): readonly string[] {
 }
 
 /** The part of a short URL that looks like a host may be a key, so only the driver's parsed settings are read. */
-export function listChannelHosts({ type, settings }: ChannelConfiguration): readonly string[] {
-  if (type !== URL_CHANNEL_TYPE) return extractHosts(lookUpDriver(REGISTRIES.channels, type).listServers(settings))
+function parseChannel({ type, settings }: ChannelConfiguration) {
+  if (type !== URL_CHANNEL_TYPE) return { driver: lookUpDriver(REGISTRIES.channels, type), settings }
   const parsed = parseChannelUrl((settings as { url: Revealable }).url)
-  return parsed.ok ? extractHosts(parsed.driver.listServers(parsed.settings)) : []
+  return parsed.ok ? parsed : undefined
+}
+
+export function listChannelHosts(channel: ChannelConfiguration): readonly string[] {
+  const parsed = parseChannel(channel)
+  return parsed === undefined ? [] : extractHosts(parsed.driver.listServers(parsed.settings))
+}
+
+/** Lists the hosts of a channel that a guest may learn. That of a plain webhook is left out, because it may contain a token. */
+export function listChannelServices(channel: ChannelConfiguration): readonly string[] {
+  return parseChannel(channel)?.driver.type === 'webhook' ? [] : listChannelHosts(channel)
 }
 
 export function listHeartbeatHosts({ type, settings }: HeartbeatConfiguration): readonly string[] {

@@ -19,7 +19,7 @@ import { http } from '../../drivers/probes/http.ts'
 import { https } from '../../drivers/probes/https.ts'
 import { icmp } from '../../drivers/probes/icmp.ts'
 import { tcp } from '../../drivers/probes/tcp.ts'
-import { ApplicationProbes } from '../../engine/guests/applications/probes.ts'
+import { ApplicationProbes, formatNameServer } from '../../engine/guests/applications/probes.ts'
 import { allowRestarts, answerApplications } from '../../engine/guests/applications/tracker.ts'
 import { GuestCommands } from '../../engine/guests/commands.ts'
 import type { ApplicationDeps } from '../../engine/guests/deps.ts'
@@ -36,6 +36,7 @@ import type { GuestOrderRequest } from '../../ports/guest-orders.ts'
 import { listLocalAddresses } from '../configuration/machine-facts.ts'
 import { isLeaderRecording, listReservedAddresses, readAnnouncement } from './application-inputs.ts'
 import type { ClusterServiceDeps, GuestAccess } from './deps.ts'
+import { askForOutsideName } from './outside-names.ts'
 
 type GuestServiceDeps = Pick<
   ClusterServiceDeps,
@@ -217,7 +218,7 @@ export class GuestService {
   }
 
   #createApplicationDeps(cluster: string, signal: AbortSignal): ApplicationDeps {
-    const { configuration, state, getCheckInputs, findHostName, guestAccess, watchMarks, gate } = this.#deps
+    const { clock, configuration, state, getCheckInputs, findHostName, guestAccess, watchMarks, gate } = this.#deps
     const getPolicy = memoizeByIdentity(({ applications }: Configuration) => toApplicationPolicy(applications, cluster))
     const send: ApplicationDeps['probe'] = (targets) => this.#applicationProbes.probe(targets, signal)
     return {
@@ -232,6 +233,8 @@ export class GuestService {
           startPages.readTitle(`${reached.protocol}://${formatHostAndPort(reached.host, reached.port)}/`, signal)
         )
       },
+      askForOutsideName: (target) =>
+        askForOutsideName(formatNameServer(target), configuration(), clock.now().wallMs, signal),
       labAddresses: guestAccess?.addresses,
       listTakenAddresses: (model) => {
         const others = this.#monitors().flatMap(({ deps }) => (deps.watch.cluster === cluster ? [] : deps.model()))

@@ -33,6 +33,7 @@ export const CHECK_ALERT_NAMES = [
   'PveDiskIoErrors',
   'PveDiskMissing',
   'PveDiskWorn',
+  'PveDnsNotResolving',
   'PveFenceCountdown',
   'PveGuestAddressLost',
   'PveGuestAgentDown',

@@ -509,6 +509,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     logins: 'omit',
     protocols: 'omit',
     mutePorts: 'omit',
+    resolvingIds: 'omit',
     titleNames: 'omit',
     formerTitleNames: 'omit',
     lockedTitlePorts: 'omit',

@@ -8,6 +8,7 @@ import type {
   ApplicationRecord,
   ApplicationReply,
   ClusterApplicationPolicy,
+  OutsideReply,
   RestartAnnouncement,
   StartPageTitle,
 } from '../../core/state/features/applications.ts'
@@ -69,6 +70,8 @@ export type ApplicationDeps = {
   readonly getCheckInputs?: () => ClusterInputs | undefined
   readonly probe: (targets: readonly ApplicationTarget[]) => Promise<ReadonlyMap<ApplicationTarget, ApplicationReply>>
   readonly readTitle: (target: ApplicationTarget) => Promise<StartPageTitle>
+  /** Asks a name server for a name on the internet. Returns undefined, and sends nothing, unless the internet is known to work. */
+  readonly askForOutsideName: (target: ApplicationTarget) => Promise<OutsideReply | undefined>
   readonly labAddresses?: ReadonlySet<string>
   /** Returns the addresses of nodes, power devices and the watchdog, and those of the guests in other clusters. */
   readonly listTakenAddresses: (model: ClusterModel) => Record<'reserved' | 'otherClusters', ReadonlySet<string>>

@@ -19,6 +19,8 @@ export class Network {
   isInternetDown = false
   /** The name server to which the router sends every DNS query for another subnet. Its reply has the address that was asked. */
   dnsRedirectedTo: string | undefined
+  /** The name servers that resolve no outside name, each with the error code of such a query. */
+  readonly outsideNameErrors = new Map<string, string>()
   /** The share of probes and requests that are lost. */
   lossRate = 0
   /** The time that Proxmox and the power devices need to reply to a read. */

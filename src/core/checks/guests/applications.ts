@@ -16,6 +16,7 @@ import { action, markGuest, type Words, words } from '../../words.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
 import { findGuestById, isGuestListFresh } from '../frame/subjects.ts'
 import { APPLICATION_METRICS, listApplicationRows } from './application-results.ts'
+import { dnsNotResolving } from './dns-not-resolving.ts'
 import { guestAddressLost } from './guest-addresses.ts'
 import { adviseResume } from './resume-advice.ts'
 
@@ -443,6 +444,7 @@ export const guestApplications: Check = {
     PveApplicationMissing: applicationMissing,
     PveApplicationRestart: applicationRestart,
     PveApplicationStalled: applicationStalled,
+    PveDnsNotResolving: dnsNotResolving,
     PveGuestAddressLost: guestAddressLost,
   },
   metrics: APPLICATION_METRICS,

@@ -15,6 +15,7 @@ import {
 import { listApplications } from './listing.ts'
 import { findDnsToMarkEssential } from './name-servers.ts'
 import { withName } from './names.ts'
+import { judgeOutsideNames } from './outside-names.ts'
 import { buildApplicationUrl, formatApplication } from './ports.ts'
 import { chooseProtocol, findShallowAnswer, isRedirectToDeadPort } from './protocols.ts'
 import { isUncured, mayRestart, type WatchedGuest } from './restart-evidence.ts'
@@ -65,7 +66,9 @@ function toStatus(
   const reply = state === 'ignored' ? undefined : health[id]?.reply
   const stall = watched.record.stalls?.find((each) => each.id === id)
   const isLooping = isOnlyLooping(watched, id)
-  const detail = isLooping ? 'it responds only now and then, as in a restart loop' : reply?.detail
+  const outsideNames = state === 'up' ? judgeOutsideNames(watched, id) : undefined
+  const replyDetail = outsideNames === 'failed' ? 'it responds, but does not resolve outside names' : reply?.detail
+  const detail = isLooping ? 'it responds only now and then, as in a restart loop' : replyDetail
   return {
     ...application,
     protocol: chooseProtocol(watched.record, application),
@@ -90,6 +93,7 @@ function toStatus(
     isStalled: stall?.isReported,
     hungBackup: stall?.isDown &&
       stall.lostStorage && { storage: stall.lostStorage.name, sinceMs: Math.round(stall.since.wallMs) },
+    outsideNames,
     isUnchecked: excuse === undefined && reply?.outcome === 'unknown',
   }
 }

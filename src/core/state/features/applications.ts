@@ -195,6 +195,8 @@ export type ApplicationRecord = {
   readonly lockedTitlePorts?: readonly number[]
   /** The open ports that are not watched, and spoke neither HTTP nor TLS in their latest scans, by ID. */
   readonly mutePorts?: Readonly<Record<string, { readonly scans: number; readonly scannedAt: Instant }>>
+  /** The name servers that have resolved an outside name, by ID. */
+  readonly resolvingIds?: readonly string[]
   readonly absences?: readonly ApplicationAbsence[]
   readonly stalls?: readonly ApplicationStall[]
   readonly run?: ApplicationRun
@@ -297,6 +299,12 @@ export type TitleReading = {
   readonly candidate?: { readonly name: string; readonly since: Instant }
 }
 
+/** What became of a query for an outside name. `refused` is any reply that may be intended, such as that of a block list. */
+export type OutsideReply = 'resolved' | 'refused' | 'failed'
+
+/** The latest query for an outside name, and since when every query has had this reply. */
+export type OutsideQuery = { readonly reply: OutsideReply; readonly at: Instant; readonly since: Instant }
+
 /** What has been seen of one guest's applications. It is kept only in memory. */
 export type ApplicationObservations = {
   readonly health: Readonly<Record<string, ApplicationHealth | undefined>>
@@ -317,6 +325,7 @@ export type ApplicationObservations = {
   readonly pendingPeriods?: Readonly<Record<string, ApplicationPeriod>>
   /** The latest request for each start page, by port. */
   readonly titleReadings?: Readonly<Record<number, TitleReading>>
+  readonly outsideQueries?: Readonly<Record<string, OutsideQuery>>
   /** The latest reason not to restart it. */
   readonly restartHold?: Hold
   readonly restartWait?: RestartWait
@@ -422,6 +431,8 @@ export type ApplicationStatus = Application & {
   readonly isStalled?: boolean
   /** Set if it has failed during a backup that has lost its storage, and has not answered since. */
   readonly hungBackup?: { readonly storage: string; readonly sinceMs: number }
+  /** Whether a DNS resolves outside names, if that is known. */
+  readonly outsideNames?: OutsideReply
   /** Set if it should have been probed, but could not be. */
   readonly isUnchecked: boolean
   readonly isDownAfterConfigured: boolean

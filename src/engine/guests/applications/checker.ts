@@ -13,6 +13,7 @@ import {
 } from '../../../core/guests/applications/health.ts'
 import { followMutePorts } from '../../../core/guests/applications/mute-ports.ts'
 import { mayHaveDns } from '../../../core/guests/applications/name-servers.ts'
+import { listOutsideQueries, recordOutsideReply } from '../../../core/guests/applications/outside-names.ts'
 import {
   chooseProtocol,
   detectProtocol,
@@ -97,7 +98,7 @@ export class ApplicationChecker {
       for (const { outageMs } of record.down) outagesMs.add(outageMs)
       this.#tracker.update(guest, record)
     }
-    await this.#readTitles(guests, surroundings)
+    await Promise.all([this.#readTitles(guests, surroundings), this.#askForOutsideNames(guests)])
     for (const { guest } of due) this.#tracker.observe(guest, { checkedAt: startedAt })
     return due.map(({ guest }) => guest)
   }
@@ -136,6 +137,22 @@ export class ApplicationChecker {
   async #readTitle(guest: GuestModel, target: ApplicationTarget): Promise<void> {
     const title = await this.#deps.applications.readTitle(target)
     const { observations, record } = recordTitle(this.#tracker.get(guest), target.port, title)
+    this.#tracker.observe(guest, observations)
+    this.#tracker.update(guest, record)
+  }
+
+  async #askForOutsideNames(guests: readonly GuestModel[]): Promise<void> {
+    const queries = guests.flatMap((guest) =>
+      listOutsideQueries(this.#tracker.get(guest)).map((application) => this.#askForOutsideName(guest, application)),
+    )
+    await Promise.all(queries)
+  }
+
+  async #askForOutsideName(guest: GuestModel, application: Application): Promise<void> {
+    const host = this.#tracker.get(guest).observations.address
+    const mayAsk = host !== undefined && !this.#tracker.isInternetAway()
+    const reply = mayAsk ? await this.#deps.applications.askForOutsideName({ ...application, host }) : undefined
+    const { observations, record } = recordOutsideReply(this.#tracker.get(guest), application.id, reply)
     this.#tracker.observe(guest, observations)
     this.#tracker.update(guest, record)
   }

@@ -58,10 +58,8 @@ export class ApplicationProbes {
     const { promise: cancellation, resolve } = Promise.withResolvers<ApplicationReply>()
     using _ = addAbortListener(signal, () => resolve({ outcome: 'unknown', detail: 'the check was cancelled' }))
     const queries = targets.map(async (target): Promise<Replies[number]> => {
-      const { host, port } = target
-      const server = port === DNS_PORT ? host : formatHostAndPort(host, port)
-      const reply = await Promise.race([this.#askNameServer(server), cancellation])
-      return [target, { ...reply, address: host, isReachable: reply.outcome === 'answered' }]
+      const reply = await Promise.race([this.#askNameServer(formatNameServer(target)), cancellation])
+      return [target, { ...reply, address: target.host, isReachable: reply.outcome === 'answered' }]
     })
     return await Promise.all(queries)
   }
@@ -79,6 +77,10 @@ export class ApplicationProbes {
     this.#probes.set(protocol, ready)
     return ready
   }
+}
+
+export function formatNameServer({ host, port }: ApplicationTarget): string {
+  return port === DNS_PORT ? host : formatHostAndPort(host, port)
 }
 
 function toReply({ protocol, host }: ApplicationTarget, result: ProbeResult): ApplicationReply {

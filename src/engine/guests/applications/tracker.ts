@@ -69,8 +69,8 @@ export class ApplicationTracker implements ApplicationFacts {
   readonly #observations = new Map<string, ApplicationObservations>()
   /** The changed records, which also keep the alerts working while the store cannot be written. */
   readonly #unsaved = new Map<string, ApplicationRecord>()
-  /** The guests with an application that could not be probed. */
-  readonly #uncheckedIds = new Set<string>()
+  /** The guests with an application that could not be probed, or with a DNS that has failed to resolve an outside name. */
+  readonly #doubtfulIds = new Set<string>()
   /** The last gap in watching, on the wall clock. This instance has watched since its end. */
   #gap: Span | undefined
   /** The latest round in which the internet was away. */
@@ -117,7 +117,7 @@ export class ApplicationTracker implements ApplicationFacts {
 
   listTroubledIds(): readonly string[] {
     const stored = this.#listStoredTrouble(this.#deps.state().guestApplications)
-    return [...new Set([...stored, ...this.#unsaved.keys(), ...this.#uncheckedIds])]
+    return [...new Set([...stored, ...this.#unsaved.keys(), ...this.#doubtfulIds])]
   }
 
   describe(guest: GuestModel, assumed?: ApplicationChoice): ApplicationReport {
@@ -129,7 +129,7 @@ export class ApplicationTracker implements ApplicationFacts {
     const blocker = findLastingBlocker(watched, watch.cluster, state(), applications.facts())
     const report = {
       ...buildApplicationReport({ ...watched, record: { ...record, history } }, blocker),
-      isInternetAway: this.#isInternetAway(),
+      isInternetAway: this.isInternetAway(),
     }
     if (gate?.getRefusalReason() === undefined) return report
     const excuse = { code: 'not-leader', sentence: 'Only the leading instance probes applications.' }
@@ -176,10 +176,10 @@ export class ApplicationTracker implements ApplicationFacts {
   createRestartContext(surroundings: Surroundings): RestartContext {
     const guests = surroundings.model.guests.map((guest) => this.get(guest))
     const failedGuests = listFailedGuests(guests, surroundings)
-    return { ...surroundings, failedGuests, isInternetAway: this.#isInternetAway() }
+    return { ...surroundings, failedGuests, isInternetAway: this.isInternetAway() }
   }
 
-  #isInternetAway(): boolean {
+  isInternetAway(): boolean {
     const { state, clock } = this.#deps
     if (isUplinkDown(state())) return true
     return this.#internetAwayAt !== undefined && elapsedMs(this.#internetAwayAt, clock.now()) < AFTER_INTERNET_MS
@@ -214,9 +214,10 @@ export class ApplicationTracker implements ApplicationFacts {
   observe({ id }: GuestModel, changes: Partial<ApplicationObservations>): void {
     const observations = { ...(this.#observations.get(id) ?? NO_OBSERVATIONS), ...changes }
     this.#observations.set(id, observations)
-    if (Object.values(observations.health).some((health) => health?.reply.outcome === 'unknown'))
-      this.#uncheckedIds.add(id)
-    else this.#uncheckedIds.delete(id)
+    const isUnchecked = Object.values(observations.health).some((health) => health?.reply.outcome === 'unknown')
+    const isUnresolving = Object.values(observations.outsideQueries ?? {}).some(({ reply }) => reply === 'failed')
+    if (isUnchecked || isUnresolving) this.#doubtfulIds.add(id)
+    else this.#doubtfulIds.delete(id)
   }
 
   update({ id }: Pick<GuestModel, 'id'>, changes: Partial<ApplicationRecord>): void {
@@ -318,11 +319,11 @@ export class ApplicationTracker implements ApplicationFacts {
 
   /** Discards what is in memory about a guest whose ID may now belong to another. */
   forget(id: string): void {
-    for (const byId of [this.#observations, this.#unsaved, this.#uncheckedIds]) byId.delete(id)
+    for (const byId of [this.#observations, this.#unsaved, this.#doubtfulIds]) byId.delete(id)
   }
 
   forgetAll(): void {
-    for (const byId of [this.#observations, this.#unsaved, this.#uncheckedIds]) byId.clear()
+    for (const byId of [this.#observations, this.#unsaved, this.#doubtfulIds]) byId.clear()
   }
 
   #getRecord(id: string): ApplicationRecord {

@@ -58,7 +58,8 @@ function replaceResolver(site: Site, nameServers: readonly string[]): void {
   }
   const forward = async (servers: readonly string[], code: string) => {
     for (const server of servers) {
-      if (send(server) === 'reply' && network.reachesInternet) return [PUBLIC_ADDRESS]
+      const isForwarding = network.reachesInternet && !network.outsideNameErrors.has(server)
+      if (send(server) === 'reply' && isForwarding) return [PUBLIC_ADDRESS]
       await sockets.current.clock.sleep(RESOLVER_TIMEOUT_MS / servers.length)
     }
     throw dnsError(code)
@@ -68,7 +69,8 @@ function replaceResolver(site: Site, nameServers: readonly string[]): void {
   sockets.replace(systemDns, 'lookup', () => forward(nameServers, 'EAI_AGAIN'))
   sockets.replace(systemDns, 'query', async (servers, name) => {
     const results = servers.map(send)
-    if (results.includes('reply')) return name === 'localhost' ? ['127.0.0.1'] : forward(servers, 'ESERVFAIL')
+    const code = network.outsideNameErrors.get(servers[0] ?? '') ?? 'ESERVFAIL'
+    if (results.includes('reply')) return name === 'localhost' ? ['127.0.0.1'] : forward(servers, code)
     if (!results.includes('silence')) throw dnsError('ECONNREFUSED')
     // As with the other probes, a scan takes no time.
     if (!servers.some((server) => nameServers.includes(server))) throw dnsError('ETIMEOUT')
