@@ -1,6 +1,7 @@
 import { isAddressUp } from '../../../src/lab/world/cluster/serving.ts'
 import { simulateGatewayProbe } from '../../../src/lab/world/index.ts'
 import { seededRandom } from '../../e2e/site/seeded-random.ts'
+import type { FailingRequest } from './failing-requests.ts'
 import type { Home } from './layout.ts'
 import type { Site } from './site.ts'
 
@@ -12,6 +13,8 @@ export class Network {
   readonly lostAddresses = new Set<string>()
   /** The addresses that the first watchdog cannot reach, although everyone else can. */
   readonly hiddenFromFirstWatchdog = new Set<string>()
+  /** The kinds of request that fail on every node, while all others work. */
+  readonly failingRequests = new Set<FailingRequest>()
   /** Whether the watchdogs reach nothing but the power devices, which are on their side of a failed switch. */
   isSwitchDown = false
   switchChangedAtMs = Number.NEGATIVE_INFINITY

@@ -30,6 +30,7 @@ import type { NodeAccess } from '../../../src/ports/write-access.ts'
 import type { EtcdModel } from '../pair/etcd-model.ts'
 import { TIMEOUT_MS as ETCD_TIMEOUT_MS, NO_ANSWER } from '../pair/instance.ts'
 import type { Machine } from '../pair/machine.ts'
+import { isOfKind } from './failing-requests.ts'
 import { type Home, macOf, STRIP } from './layout.ts'
 import type { Site } from './site.ts'
 
@@ -42,6 +43,7 @@ const WRITE_MS = 300
 const TIMEOUT_MS = 10_000
 const SILENCE = { says: 'silence', proves: 'none' } as const
 const NO_ROUTE_BY_SSH = { ok: false, code: 'unreachable', sentence: 'No route.', mayHaveRun: false } as const
+const SERVER_ERROR: Reply = { status: 500, reason: 'got timeout', text: '{"data":null}' }
 const NEVER = new Promise<never>(() => {})
 
 /** Messages about applications quote this. */
@@ -80,7 +82,11 @@ export class Wires {
       ({ ok: false, code, sentence: `${host?.name} ${why}.`, at: clock.now(), mayHaveArrived }) as const
     if (signal?.aborted) return fail('aborted', 'was not asked')
     const isWrite = request.method !== 'GET' && !request.path.endsWith('/agent/ping')
-    const serve = () => (host !== undefined && responds() ? this.#serve(host.name, request) : undefined)
+    const failing = isWrite ? undefined : network.failingRequests.values().find(({ kind }) => isOfKind(request, kind))
+    const serve = () => {
+      if (host === undefined || !responds() || failing?.how === 'timeout') return undefined
+      return failing === undefined ? this.#serve(host.name, request) : SERVER_ERROR
+    }
     const { node: _, vmid: __, ...params } = request.params ?? {}
     const what = [formatApiRequest(request), ...Object.entries(params).map((pair) => pair.join('='))].join(' ')
     const reply = await (isWrite && responds() ? this.#change(what, serve) : this.#readSlowly(serve))

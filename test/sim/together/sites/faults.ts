@@ -7,6 +7,7 @@ import {
 } from '../../../../src/lab/world/index.ts'
 import { Writer } from '../../../../src/store/writer.ts'
 import { seededRandom } from '../../../e2e/site/seeded-random.ts'
+import type { FailingRequest, RequestKind } from '../failing-requests.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import { NAS } from './build.ts'
 import type { Chronicle } from './chronicle.ts'
@@ -126,6 +127,12 @@ export class Faults {
         return this.#disturb(forMs, (isOn) => (network.lossRate = isOn ? 1 / 3 : 0))
       case 'slow answers':
         return this.#disturb(forMs, (isOn) => (network.delayMs = isOn ? SLOW_REPLY_MS : 0))
+      case 'requests fail':
+      case 'requests time out':
+        return this.#failRequests(
+          { kind: subject as RequestKind, how: kind === 'requests fail' ? 'error' : 'timeout' },
+          forMs,
+        )
       case 'database is damaged':
         return site.watchdog.isRunning && this.#damageDatabase()
       case 'disk is full':
@@ -155,6 +162,16 @@ export class Faults {
     site.atThisMoment(() => turn(false))
     this.#chronicle.disturbanceCount -= 1
     site.note('WORLD the fault is over')
+    return true
+  }
+
+  /** This is no disturbance, because the promises about a guest hold throughout. */
+  async #failRequests(request: FailingRequest, forMs: number): Promise<boolean> {
+    const site = this.#site
+    site.network.failingRequests.add(request)
+    await site.sleep(forMs)
+    site.network.failingRequests.delete(request)
+    site.note('WORLD the requests work again')
     return true
   }
 
