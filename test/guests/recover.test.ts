@@ -145,11 +145,6 @@ test.for<[string, string, Happening]>([
     'probes-unknown',
     ({ parts }) => vi.spyOn(parts, 'probe').mockResolvedValue({ responded: [], unresponsive: [] }),
   ],
-  [
-    'its tasks cannot be read',
-    'last-look',
-    ({ parts }) => vi.spyOn(parts.watch, 'inspectGuest').mockResolvedValue(failure('timeout', 'No reply.')),
-  ],
 ])('a hung VM is reported and never reset while %s', async ([, code, happen]) => {
   const site = await hung()
   await happen(site)
@@ -256,19 +251,35 @@ const listedAs =
 test('a VM is reset after a final check that takes 30 seconds, but not after a longer one', async () => {
   expect(resets(await lastLook((site) => site.advance(30_000)))).toBe(1)
   const site = await lastLook((site) => site.advance(30_001))
+  await site.pass(2, () => site.parts.watch.refresh(['status', 'resources', 'tasks', 'storage']))
   expect(resets(site)).toBe(0)
   expect(site.messages('guest-hung')).toEqual([
     expect.stringContaining('pve1 is responding too slowly. (Reason code: last-look)'),
   ])
 })
 
+const NO_REPLY = failure('timeout', 'No reply.')
+
+test.for<[string, (site: GuestSite, look: Look) => unknown]>([
+  ['the tasks', (_, look) => Object.assign(look, { tasks: undefined })],
+  ['its status', ({ parts }) => vi.spyOn(parts.vms, 'sample').mockResolvedValue(NO_REPLY)],
+])('a VM is not reset if the final check cannot read %s, and is reported after two minutes', async ([, happen]) => {
+  const site = await lastLook(happen)
+  await site.pass(1.5)
+  expect(site.messages('guest-hung')).toEqual([])
+  await site.pass(1)
+  expect([resets(site), site.messages('guest-hung')]).toEqual([0, [expect.stringContaining('code: last-look')]])
+  expect(site.isHungAlertFiring()).toBe(true)
+})
+
+test('a hung VM is reported and never reset while its configuration cannot be read', async () => {
+  const site = await hung()
+  vi.spyOn(site.parts.watch, 'inspectGuest').mockResolvedValue(NO_REPLY)
+  await site.pass(ENOUGH + 2)
+  expect([resets(site), site.messages('guest-hung')]).toEqual([0, [expect.stringContaining('code: last-look')]])
+})
+
 test.for<[string, string, (site: GuestSite, look: Look) => unknown]>([
-  ['cannot read the tasks', 'last-look', (_, look) => Object.assign(look, { tasks: undefined })],
-  [
-    'cannot read its status',
-    'last-look',
-    ({ parts }) => vi.spyOn(parts.vms, 'sample').mockResolvedValue(failure('timeout', 'No reply.')),
-  ],
   ['finds a disk on an inactive storage', 'storage', (_, look) => Object.assign(look.config, { storages: ['gone'] })],
   ['finds a task that only the cluster lists', 'task', listedAs({ task: { type: 'qmigrate' } })],
 ])('a VM is not reset if the final check %s', async ([, code, happen]) => {

@@ -1,5 +1,6 @@
 import { isManagedByHa, shouldRun } from '../cluster/guest-state.ts'
 import { MISSED_AFTER_S } from '../cluster/guest-stops.ts'
+import { withLastAnswer, withLastAnswers } from '../cluster/last-answers.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
 import type { GuestOutages } from '../state/features/guests.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
@@ -38,7 +39,8 @@ const getTroubledIds = memoizeByIdentity(
   ({ evidence }: GuestFacts) => new Set(evidence.applications?.listTroubledIds()),
 )
 
-export function assessGuest(guest: GuestModel, facts: GuestFacts): GuestAssessment {
+export function assessGuest(listed: GuestModel, facts: GuestFacts): GuestAssessment {
+  const guest = withLastAnswer(listed)
   const standing = findStanding(guest, facts)
   const report = getTroubledIds(facts).has(guest.id) ? facts.evidence.applications?.describe(guest) : undefined
   if (standing.condition === 'working' && report === undefined) return WORKING
@@ -117,7 +119,7 @@ function isLeftOff(guest: GuestModel, { cause, stop }: Standing): boolean {
 
 /** Lists the guests that do not work, or have an application in trouble. A check needs to look at no others. */
 export const listTroubledGuests = memoizeByIdentity((facts: GuestFacts): readonly AssessedGuest[] =>
-  facts.model.guests.flatMap((guest) => {
+  withLastAnswers(facts.model).guests.flatMap((guest) => {
     const assessment = guest.template ? WORKING : assessGuest(guest, facts)
     return assessment === WORKING ? [] : { ...assessment, guest }
   }),

@@ -140,6 +140,8 @@ export type GuestModel = {
    * `paused`. `running` stays true, because a frozen VM must be stopped or migrated like a running one.
    */
   readonly frozen?: string
+  /** While `running` is unknown, the row that stands after a failed request or comes from a node without quorum. */
+  readonly lastAnswer?: { readonly row: GuestResource; readonly ageMs: number; readonly hasQuorum: boolean }
   /** The guest's latest entry in the cluster resource list. */
   readonly row: GuestResource
   readonly ageMs: number
@@ -190,6 +192,8 @@ export type StorageModel = {
   readonly shared: boolean
   /** Whether the storage is active. Undefined if this is unknown, for example because the node is offline. */
   readonly active?: boolean
+  /** While `active` is unknown, what the node itself has last answered, if that still stands. */
+  readonly lastActive?: boolean
   /** Set if the node itself was asked, instead of the cluster's list. */
   readonly isFromNode?: true
   readonly usedBytes: number

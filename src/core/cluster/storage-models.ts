@@ -1,3 +1,4 @@
+import { isStanding } from './last-answers.ts'
 import type { StorageModel } from './model-types.ts'
 import { listNodeReadings, type TrustedReading, type TrustedViewContext } from './trusted-readings.ts'
 import type { Resources, StorageRow, StorageStatus } from './types.ts'
@@ -18,10 +19,14 @@ export function buildStorageModels(sources: StorageModelInputs): readonly Storag
     modelsByKey.set(`${row.node}/${row.storage}`, storageModelFromResourceRow(row, sources))
   }
   for (const { node, fresh, ageMs, value } of listNodeReadings(sources.viewContext, 'storage')) {
-    if (!fresh || !sources.isOnline(node)) continue
+    const isCurrent = fresh && sources.isOnline(node)
+    if (!isCurrent && !isStanding('storage', ageMs, sources.viewContext.pollMs)) continue
     for (const status of value) {
       const key = `${node}/${status.storage}`
-      if (status.enabled) modelsByKey.set(key, storageModelFromNodeStatus(node, status, ageMs, modelsByKey.get(key)))
+      const row = modelsByKey.get(key)
+      if (!isCurrent) {
+        if (row !== undefined && row.active === undefined) modelsByKey.set(key, { ...row, lastActive: status.active })
+      } else if (status.enabled) modelsByKey.set(key, storageModelFromNodeStatus(node, status, ageMs, row))
       else modelsByKey.delete(key)
     }
   }

@@ -19,7 +19,7 @@ import { hasMissedPings, isHalted, isSuspect, isUnresponsive, stalledMs } from '
 import { hasAnsweredInThisRun, listConfirmed, listWatched } from './applications/health.ts'
 import { checkHaForStop } from './frozen-process.ts'
 import { listApplicationSigns } from './life-signs.ts'
-import { findClusterResetBlocker, isExcludedFromRecovery } from './recover.ts'
+import { findClusterResetBlocker, findStallCause, isExcludedFromRecovery } from './recover.ts'
 
 // This file decides when to report a hung VM for which no reset is due. It never permits an action.
 
@@ -50,7 +50,9 @@ export function findReportOnlyReason(guest: GuestModel, policy: GuestRecoveryPol
 /** Reports whether Proxmox is working on the VM, or whether its node or storage has a failure with an alert of its own. */
 export function isStallExplainedByCluster(guest: GuestModel, model: ClusterModel, lock: string | undefined): boolean {
   if (isLockInUse(guest, model, lock) || findExplainingTask(guest, model) !== undefined) return true
-  const blocker = findClusterResetBlocker({ ...guest, task: undefined, lock: undefined }, model)
+  // A lost quorum stalls no VM.
+  const findBlocker = guest.lastAnswer?.hasQuorum === false ? findStallCause : findClusterResetBlocker
+  const blocker = findBlocker({ ...guest, task: undefined, lock: undefined }, model)
   // A slow Ceph raises only a warning, which does not say that VMs have stopped working.
   return blocker?.code === 'storage' ? describeInactiveStorage(guest, model) !== undefined : blocker !== undefined
 }

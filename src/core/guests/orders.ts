@@ -1,6 +1,7 @@
 import { adviseOnLocks, findOwnTask } from '../cluster/guest-locks.ts'
 import type { GuestRuns } from '../cluster/guest-runs.ts'
 import { isManagedByHa, shouldRun } from '../cluster/guest-state.ts'
+import { findFailedRequest } from '../cluster/last-answers.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { describeFullStorage } from '../cluster/storage-problems.ts'
 import type { Hold } from '../codes.ts'
@@ -44,6 +45,9 @@ export function checkGuestOrder(
   const name = formatGuestName(guest)
   if (!model.trusted || guest.running === undefined || model.sections.tasks?.fresh !== true)
     return { code: 'cluster-unknown', sentence: `No node with quorum has recently reported the state of ${name}.` }
+  const failed = findFailedRequest(model, guest.node)
+  if (failed !== undefined)
+    return { code: 'cluster-unknown', sentence: `The state of ${name} could not be read. ${failed.sentence}` }
   if (findApplicableGuestOrder(guest, runs) !== order)
     return { code: 'wrong-state', sentence: describeWrongState(order, guest) }
   // A VM is also paused during a migration or a snapshot. Resuming it at that point could leave two instances running

@@ -1,6 +1,7 @@
 import type { HoldTarget } from '../actions/hold-rules.ts'
 import { listActiveHolds } from '../actions/holds.ts'
 import { isManagedByHa } from '../cluster/guest-state.ts'
+import { hasAnswer } from '../cluster/last-answers.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { describeInactiveStorage, findBlockingCephProblem } from '../cluster/storage-problems.ts'
 import type { Hold } from '../codes.ts'
@@ -75,15 +76,22 @@ export function decideRecovery(evidence: ResetEvidence, globalHold: Hold | undef
 
 /**
  * Returns a reason not to reset a VM, such as a lock, a running task or a storage problem. Such conditions can make a
- * healthy VM appear hung, or keep it from booting after a reset.
+ * healthy VM appear hung, or keep it from booting after a reset. It accepts a last answer, which the final check does not.
  */
 export function findClusterResetBlocker(guest: GuestModel, model: ClusterModel, lock = guest.lock): Hold | undefined {
-  if (!model.trusted || guest.running !== true || model.sections.tasks?.fresh !== true) {
+  if (guest.lastAnswer?.hasQuorum === false)
+    return { code: 'cluster-unknown', sentence: `${guest.node} has no quorum.` }
+  if (!(model.trusted || guest.lastAnswer) || guest.running !== true || !hasAnswer(model, 'tasks')) {
     return {
       code: 'cluster-unknown',
       sentence: 'The VM’s current state and tasks are not known.',
     }
   }
+  return findStallCause(guest, model, lock)
+}
+
+/** Returns what Proxmox or a storage is doing to a guest that could make it appear hung. */
+export function findStallCause(guest: GuestModel, model: ClusterModel, lock = guest.lock): Hold | undefined {
   if (lock !== undefined) return { code: 'locked', sentence: `It is locked (${lock}).` }
   if (guest.task !== undefined) return { code: 'task', sentence: `A ${guest.task.type} task is running.` }
   if (isManagedByHa(guest) && guest.ha?.state !== 'started') {

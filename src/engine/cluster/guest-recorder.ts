@@ -1,6 +1,7 @@
 import { findLoss, forgetGuest, type GuestRuns, isUnexplained, updateGuestRuns } from '../../core/cluster/guest-runs.ts'
 import type { GuestStop, StopEvidence } from '../../core/cluster/guest-stops.ts'
 import { findFailedStart } from '../../core/cluster/guest-tasks.ts'
+import { findFailedRequest } from '../../core/cluster/last-answers.ts'
 import { recordLookalikes } from '../../core/cluster/lookalikes.ts'
 import { listMissedGuestIds, type PreStartReading } from '../../core/cluster/missed-starts.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
@@ -124,7 +125,8 @@ export class GuestRecorder {
       configs: this.#configs,
       outage: findLatestOutage(evidence.state),
     }
-    if (isLeader && isKnown) this.#repair({ ...evidence, ...readiness }, inspection)
+    if (isLeader && isKnown && findFailedRequest(model) === undefined)
+      this.#repair({ ...evidence, ...readiness }, inspection)
     return readiness
   }
 

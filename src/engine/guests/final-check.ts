@@ -1,3 +1,4 @@
+import { findFailedRequest } from '../../core/cluster/last-answers.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { findGuestTask, isRunning } from '../../core/cluster/tasks.ts'
 import { failure, type Result } from '../../core/result.ts'
@@ -37,7 +38,10 @@ export async function runFinalCheck(
   if (tasks === undefined) return failure('no-tasks', `Could not fetch the task list from ${node}.`)
   if (elapsedMs(startedAt, clock.now()) > FINAL_CHECK_LIMIT_MS)
     return failure('slow', `${node} is responding too slowly.`)
-  const guest = deps.model().guests.find((each) => each.id === id && each.node === node)
+  const model = deps.model()
+  const failed = findFailedRequest(model, node)
+  if (failed !== undefined) return failure(failed.code, failed.sentence)
+  const guest = model.guests.find((each) => each.id === id && each.node === node)
   if (guest === undefined) return undefined
   const task = guest.task ?? findGuestTask(tasks.filter(isRunning), vmid, node)
   return { ok: true, guest: { ...guest, task, lock: guest.lock ?? config.lock, needs: config.storages } }

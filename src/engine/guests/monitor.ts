@@ -3,6 +3,7 @@ import { hasPrivilegesOnGuest } from '../../core/audit/access/privileges.ts'
 import { isLockInUse } from '../../core/cluster/guest-locks.ts'
 import type { GuestRun } from '../../core/cluster/guest-runs.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
+import { withLastAnswers } from '../../core/cluster/last-answers.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { isSampleDue, isUnresponsive, selectGuestsToPoll } from '../../core/guests/activity.ts'
 import { findLatestFailureMs } from '../../core/guests/applications/health.ts'
@@ -157,7 +158,7 @@ export class GuestMonitor {
 
   async #pollVms(): Promise<void> {
     if (!this.isLeader) return
-    const model = this.deps.model()
+    const model = withLastAnswers(this.deps.model())
     this.#pruneRemovedGuests(model)
     const vms = model.guests.filter(
       ({ type, template, running }) => type === 'qemu' && !template && running !== undefined,

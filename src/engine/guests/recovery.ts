@@ -4,6 +4,7 @@ import { hasStayedStopped } from '../../core/assessment/assess.ts'
 import { listFailureStarts, REPEATED_FAILURE_COUNT } from '../../core/assessment/outages.ts'
 import type { Permissions } from '../../core/audit/access/privileges.ts'
 import { isSilenced } from '../../core/cluster/guest-state.ts'
+import { isPassingFailure, RequestFailures, withLastAnswers } from '../../core/cluster/last-answers.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { getNodeTimes } from '../../core/cluster/node-times.ts'
 import type { Hold } from '../../core/codes.ts'
@@ -96,6 +97,8 @@ export class GuestRecovery {
   >()
   /** The IDs of the VMs for which a failed resume has been reported since their last reset. */
   readonly #failedResumes = new Set<string>()
+  readonly #failedPings = new RequestFailures()
+  readonly #failedChecks = new RequestFailures()
 
   constructor(deps: GuestMonitorDeps, tracks: GuestTracker, applications: ApplicationTracker) {
     this.#deps = deps
@@ -105,9 +108,10 @@ export class GuestRecovery {
 
   /**
    * Pings the agent and probes the guest. Returns whether the agent responded, or undefined if it could not be queried.
-   * A VM that may not be reset is probed only after its agent has missed a ping.
+   * A VM that may not be reset is probed only after its agent has missed a ping. A failed request leaves the missed
+   * pings standing, except in a final check.
    */
-  async checkLiveness(guest: GuestModel): Promise<boolean | undefined> {
+  async checkLiveness(guest: GuestModel, { isFinal = false } = {}): Promise<boolean | undefined> {
     const { vms, probe, recovery } = this.#deps
     const policy = recovery()
     const { record, observations } = this.#tracks.getState(guest.id)
@@ -117,9 +121,10 @@ export class GuestRecovery {
     const probesAtOnce = this.#hasResetConsent(guest) || (usedToRespond && (observations.misses ?? 0) > 0)
     const [ping, earlyReplies] = await Promise.all([vms.ping(guest), probesAtOnce ? probeGuest() : undefined])
     const agentResponded = ping.ok || ping.code === 'agent-no-reply' ? ping.ok : undefined
+    const stands = this.#failedPings.record(guest.id, !ping.ok && isPassingFailure(ping.code), this.#deps.clock.now())
     const replies = earlyReplies ?? (usedToRespond && agentResponded === false ? await probeGuest() : undefined)
     this.#tracks.update(guest, (guestState, now) => {
-      const pinged = recordAgentPing(guestState, agentResponded, policy, now)
+      const pinged = stands && !isFinal ? guestState : recordAgentPing(guestState, agentResponded, policy, now)
       return replies === undefined ? pinged : recordProbeReplies(pinged, replies, now)
     })
     if (agentResponded === true && replies?.responded.length === 0) await this.#probeNewAddresses(guest, replies)
@@ -169,7 +174,7 @@ export class GuestRecovery {
   }
 
   async step(): Promise<void> {
-    const model = this.#deps.model()
+    const model = withLastAnswers(this.#deps.model())
     const policy = this.#deps.recovery()
     for (const guest of model.guests) {
       const guestState = this.#tracks.getState(guest.id)
@@ -304,7 +309,7 @@ export class GuestRecovery {
       probe: async () => {
         const monitor = this.#tracks.getState(guest.id)
         if (isUnresponsive(monitor)) await this.askUnresponsiveVm(guest, guest.agent === true)
-        else if (!isHalted(monitor)) await this.checkLiveness(guest)
+        else if (!isHalted(monitor)) await this.checkLiveness(guest, { isFinal: true })
       },
       sample: async () => {
         const sample = await this.#deps.vms.sample(guest)
@@ -318,6 +323,7 @@ export class GuestRecovery {
   async #resetAfterFinalCheck(guest: GuestModel): Promise<void> {
     const check = await this.#runFinalCheck(guest)
     if (check === undefined) return
+    if (this.#failedChecks.record(guest.id, !check.ok, this.#deps.clock.now())) return
     if (!check.ok) return this.#reportBlockedReset(guest, { code: 'last-look', sentence: check.sentence })
     const decision = this.#decide(check.guest, this.#deps.model())
     if (decision?.action !== 'reset') return this.#skipReset(guest, decision)

@@ -1,3 +1,4 @@
+import { LAST_ANSWER_MS } from '../../core/cluster/last-answers.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { formatGuestName } from '../../core/format.ts'
 import { recordSample } from '../../core/guests/activity.ts'
@@ -17,7 +18,6 @@ export type GuestDescriptor = Pick<GuestModel, 'id' | 'name' | 'node' | 'watchdo
 
 /** The number of polls that may be missed before a VM's earlier samples are discarded. */
 const MAX_MISSED_POLLS = 4
-const MIN_ALLOWED_SAMPLE_GAP_MS = 120_000
 
 /**
  * Tracks the state of each VM in one cluster. Records are written when they change, and before any event is reported.
@@ -62,7 +62,8 @@ export class GuestTracker {
   }
 
   applySample(guest: GuestDescriptor, sample: VmSample): void {
-    const maxGapMs = Math.max(MIN_ALLOWED_SAMPLE_GAP_MS, MAX_MISSED_POLLS * this.#deps.intervalMs)
+    const { intervalMs } = this.#deps
+    const maxGapMs = Math.max(intervalMs + LAST_ANSWER_MS, MAX_MISSED_POLLS * intervalMs)
     this.update(guest, (guestState, now) => recordSample(guestState, sample, now, maxGapMs))
   }
 

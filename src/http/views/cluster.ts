@@ -43,7 +43,7 @@ export function toClusterView(model: ClusterModel): Cluster {
     ha: toHaView(model),
     guests: summarizeGuestCounts(model),
     storages: model.storages.map((storageModel) => {
-      const { active, ageMs: _, ...storage } = storageModel
+      const { active, ageMs: _, lastActive: __, ...storage } = storageModel
       const isAway =
         active === false && storageAbsenceReason(storage.storage, runClusterChecks(model).context as ClusterContext)
       return {

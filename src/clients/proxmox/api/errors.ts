@@ -1,3 +1,4 @@
+import { isPassingFailure } from '../../../core/cluster/last-answers.ts'
 import type { ApiFailure, ApiService } from '../../../core/cluster/types.ts'
 import { parseJsonObject } from '../../../core/json.ts'
 import type { RawResponse } from './connection.ts'
@@ -71,6 +72,11 @@ function classifyServerError(status: number, detail: string, method: 'GET' | 'PO
   const error = errorResponse('server-error', `returned status ${status}`, detail)
   // Every request begins by loading the access control list from pmxcfs (`init_request` in PVE/RPCEnvironment.pm).
   return /Unable to load access control list/.test(detail) ? { ...error, deadService: 'pve-cluster' } : error
+}
+
+/** Reports whether a request about a guest has failed by itself. Status 500 is also how Proxmox says that a guest is silent. */
+export function isFailureOfRequest({ code, sentence }: { readonly code: string; readonly sentence: string }): boolean {
+  return isPassingFailure(code) && !/not running|Agent error|No QEMU guest agent|(?:qmp|qga) command/.test(sentence)
 }
 
 function errorResponse(code: ApiFailure, sentence: string, detail: string): ErrorResponse {

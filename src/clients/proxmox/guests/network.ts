@@ -3,6 +3,7 @@ import { failure } from '../../../core/result.ts'
 import type { GuestNetwork } from '../../../core/state/features/applications.ts'
 import { toCanonicalAddress } from '../../../io/addresses.ts'
 import type { VmOutcome } from '../../../ports/vms.ts'
+import { isFailureOfRequest } from '../api/errors.ts'
 import { readCardAddresses, readGuestConfig } from '../reading/guest-config.ts'
 import { isPendingChange } from '../reading/vms.ts'
 
@@ -25,12 +26,16 @@ export async function readGuestNetwork(
     return failure('malformed-answer', 'The API returned the guest’s configuration in an unexpected format.')
   const hasPendingChanges = rows.some(isPendingChange)
   const hasVirtualCard = (config.macs ?? []).length > 0
-  const toOutcome = (addresses: readonly string[], error?: string, isWithheld?: true): VmOutcome<GuestNetwork> => ({
+  const toOutcome = (
+    addresses: readonly string[],
+    error?: string,
+    flags?: Pick<GuestNetwork, 'isWithheld' | 'hasFailed'>,
+  ): VmOutcome<GuestNetwork> => ({
     ok: true,
     value: {
       addresses: addresses.slice(0, MAX_ADDRESSES).map(toCanonicalAddress),
       error,
-      isWithheld,
+      ...flags,
       hasVirtualCard,
       hasPendingChanges,
     },
@@ -39,12 +44,9 @@ export async function readGuestNetwork(
     return toOutcome(config.addresses, 'It has no guest agent that could report its address.')
   const reply = await get(type === 'lxc' ? 'interfaces' : 'agent/network-get-interfaces')
   if (!reply.ok && reply.code === 'forbidden')
-    return toOutcome(config.addresses, 'The API token may not ask it for its address.', true)
+    return toOutcome(config.addresses, 'The API token may not ask it for its address.', { isWithheld: true })
   const cards = reply.ok ? asRows(type === 'lxc' ? reply.value : asRow(reply.value)?.result) : undefined
-  if (cards === undefined)
-    return toOutcome(
-      config.addresses,
-      `${type === 'lxc' ? 'Its node' : 'Its guest agent'} has not reported its address.`,
-    )
-  return toOutcome(readCardAddresses(cards, config.macs))
+  if (cards !== undefined) return toOutcome(readCardAddresses(cards, config.macs))
+  const error = `${type === 'lxc' ? 'Its node' : 'Its guest agent'} has not reported its address.`
+  return toOutcome(config.addresses, error, { hasFailed: !reply.ok && isFailureOfRequest(reply) })
 }

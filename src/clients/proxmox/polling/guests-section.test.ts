@@ -169,3 +169,23 @@ test.each(['qemu', 'lxc'])(
     expect(value?.[`${type}/100`]?.cardAddresses).toEqual(['192.0.2.7'])
   },
 )
+
+test.each(['/config', '/network-get-interfaces'])(
+  'the last answer stands while the request for %s fails, and the guest is asked again',
+  async (failingPath) => {
+    let [address, isFailing] = ['192.0.2.7', false]
+    const { clock, read } = section(({ path }) => {
+      if (isFailing && path.endsWith(failingPath)) return { status: 500, reason: 'got timeout' }
+      const result = [{ name: 'eth0', 'ip-addresses': [{ 'ip-address': address }] }]
+      return { data: path.endsWith('/config') ? { onboot: 1, agent: '1' } : { result } }
+    })
+    const renamed = guests(1, () => ({ name: 'renamed' }))
+    await read(guests(1))
+    isFailing = true
+    expect((await read(renamed)).value?.['qemu/100']).toMatchObject({ onboot: true, addresses: ['192.0.2.7'] })
+    await clock.advance(60_000)
+    isFailing = false
+    address = '192.0.2.8'
+    expect((await read(renamed)).value?.['qemu/100']?.addresses).toEqual(['192.0.2.8'])
+  },
+)

@@ -1,7 +1,9 @@
+import { RequestFailures } from '../../../core/cluster/last-answers.ts'
 import type { GuestConfig, GuestResource } from '../../../core/cluster/types.ts'
 import { asRow } from '../../../core/lenient-parse.ts'
 import { elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../../core/time.ts'
 import type { CallFailure } from '../api/endpoint.ts'
+import { isFailureOfRequest } from '../api/errors.ts'
 import {
   readAgentAddresses,
   readCardAddresses,
@@ -42,6 +44,7 @@ export class GuestsSection implements SectionReader<'guests'> {
   readonly #cachedGuests = new Map<string, CachedGuest>()
   /** When each guest last made a poll fail. These guests are read last, so that they do not hold up the others. */
   readonly #failedAt = new Map<string, Instant>()
+  readonly #failures = new RequestFailures()
   /**
    * The time of the last permission error from a guest agent request. Agent requests are paused for an hour after it.
    */
@@ -91,9 +94,13 @@ export class GuestsSection implements SectionReader<'guests'> {
     const params = { node: context.node, vmid: guest.vmid }
     const response = await context.request({ method: 'GET', path, params })
     if (!response.ok && !PER_GUEST_ERRORS.has(response.code)) return response
+    // The entry stays due, so the next poll asks again.
+    if (this.#failures.record(guest.id, !response.ok && isFailureOfRequest(response), context.now())) return undefined
     const config = response.ok ? readGuestConfig(response.value.data) : undefined
     if (response.ok && config === undefined) return unexpectedFormatFailure(response.value.at, path)
-    const reported = config === undefined ? NO_ADDRESSES : await this.#fetchReportedAddresses(guest, config, context)
+    const fetched = config === undefined ? NO_ADDRESSES : await this.#fetchReportedAddresses(guest, config, context)
+    const stands = this.#failures.record(`${guest.id}/addresses`, fetched === undefined, context.now())
+    const reported = (stands ? this.#cachedGuests.get(guest.id)?.config : fetched) ?? NO_ADDRESSES
     const isBooting = guest.status === 'running' && guest.uptimeS < MAX_BOOT_S
     const awaitsAddress = isBooting && config?.agent === true && reported.addresses.length === 0
     this.#cachedGuests.set(guest.id, {
@@ -106,25 +113,25 @@ export class GuestsSection implements SectionReader<'guests'> {
       key: guestCacheKey(guest),
       cachedAt: context.now(),
       // Add jitter so that cache entries that were created together do not all expire together.
-      ttlMs: (awaitsAddress ? MINUTE_MS : HOUR_MS) * (0.75 + this.#random() / 4),
+      ttlMs: (awaitsAddress || stands ? MINUTE_MS : HOUR_MS) * (0.75 + this.#random() / 4),
     })
     return undefined
   }
 
   /**
-   * Returns the addresses that a running guest reports. Returns an empty list if the request fails, because many guests
-   * have no agent.
+   * Returns the addresses that a running guest reports. Returns an empty list if the guest does not say, because many guests
+   * have no agent, and undefined if the request itself has failed.
    */
   async #fetchReportedAddresses(
     guest: GuestResource,
     config: GuestConfig,
     context: PollContext,
-  ): Promise<ReportedAddresses> {
+  ): Promise<ReportedAddresses | undefined> {
     if (guest.status !== 'running') return NO_ADDRESSES
     const params = { node: context.node, vmid: guest.vmid }
     if (guest.type === 'lxc') {
       const response = await context.request({ method: 'GET', path: '/nodes/{node}/lxc/{vmid}/interfaces', params })
-      if (!response.ok) return NO_ADDRESSES
+      if (!response.ok) return isFailureOfRequest(response) ? undefined : NO_ADDRESSES
       const { data } = response.value
       return { addresses: readContainerAddresses(data), cardAddresses: readCardAddresses(data, config.macs) }
     }
@@ -137,7 +144,7 @@ export class GuestsSection implements SectionReader<'guests'> {
     const path = '/nodes/{node}/qemu/{vmid}/agent/network-get-interfaces'
     const response = await context.request({ method: 'GET', path, params })
     this.#agentForbiddenAt = !response.ok && response.code === 'forbidden' ? context.now() : undefined
-    if (!response.ok) return NO_ADDRESSES
+    if (!response.ok) return isFailureOfRequest(response) ? undefined : NO_ADDRESSES
     const { data } = response.value
     return { addresses: readAgentAddresses(data), cardAddresses: readCardAddresses(asRow(data)?.result, config.macs) }
   }

@@ -4,6 +4,7 @@ import { assessGuest, explainDelay, isLetRing, listTroubledGuests } from '../../
 import type { ApplicationFailure } from '../../assessment/types.ts'
 import { adviseOnLocks, describeLeftoverLock } from '../../cluster/guest-locks.ts'
 import { findGuestByVmid, isSilenced } from '../../cluster/guest-state.ts'
+import { withLastAnswers } from '../../cluster/last-answers.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { capitalize, formatDurationText, formatGuestName, formatShortList, stripFinalPeriod } from '../../format.ts'
 import {
@@ -208,7 +209,7 @@ function listFindings(
 }
 
 function findSubject(subject: string, context: ClusterContext) {
-  const guest = findGuestByVmid(context.model.guests, Number.parseInt(subject, 10))
+  const guest = findGuestByVmid(withLastAnswers(context.model).guests, Number.parseInt(subject, 10))
   const reported = withReport(guest, context)
   return { guest, reported, application: reported?.applications.find((each) => toSubject(reported, each) === subject) }
 }
@@ -273,7 +274,8 @@ const applicationDown: CheckAlert = {
     // The cooldown of a flapping alert must not run out while a backup or a crash hides the application's state.
     const isExcused = state === 'unknown' && !['shut-down', 'tag', undefined].includes(reported?.excuse?.code)
     const isInDoubt = isFailing || (isExcused && !isAnswering)
-    return isGuestListFresh(context) && (guest === undefined || (reported !== undefined && !isInDoubt))
+    const isListed = isGuestListFresh(context) || guest?.running === true
+    return isListed && (guest === undefined || (reported !== undefined && !isInDoubt))
   },
   describePresent,
   describeResolution(subject, context) {

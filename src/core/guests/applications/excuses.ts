@@ -65,7 +65,7 @@ export function findExcusingBackup(guest: GuestModel, surroundings: Surroundings
 
 function findGuestExcuse(guest: GuestModel, { model, state, assess }: Surroundings): Hold | undefined {
   const { id, running, frozen, lock, vmid } = guest
-  if (!model.trusted || running === undefined)
+  if (running === undefined)
     return { code: 'cluster-unknown', sentence: 'It is not known whether the guest is running.' }
   if (isSilenced(guest)) return { code: 'tag', sentence: 'The guest has the tag no-alert or maintenance.' }
   if (!running)

@@ -66,8 +66,8 @@ export function listOrderWarnings(watched: WatchedGuest, surroundings: Surroundi
 }
 
 function warnOfPendingChanges({ observations }: WatchedGuest): OrderWarning | undefined {
-  const hasPendingChanges = observations.network?.hasPendingChanges
-  if (hasPendingChanges === undefined)
+  const { hasPendingChanges, isLastAnswer } = observations.network ?? {}
+  if (hasPendingChanges === undefined || isLastAnswer)
     return { code: 'unread', sentence: 'It is not known whether the restart will apply pending changes.' }
   const sentence = 'The restart will apply the pending changes of the guest’s configuration.'
   return hasPendingChanges ? { code: 'pending-changes', sentence } : undefined

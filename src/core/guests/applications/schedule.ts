@@ -98,7 +98,7 @@ function isReportDue(guest: GuestApplications): boolean {
 
 /** A reading is outdated by a boot, and by a failure that began after it. */
 function getMaxNetworkAgeMs(guest: GuestApplications): number {
-  if (isReportDue(guest)) return 0
+  if (isReportDue(guest) || guest.observations.network?.isLastAnswer) return 0
   const { observations, uptimeMs } = guest
   // A backup needs the guest agent itself, to freeze the file systems.
   if (observations.backup !== undefined && observations.address !== undefined)

@@ -233,6 +233,10 @@ export type GuestNetwork = {
   readonly error?: string
   /** Set if Proxmox has denied or failed the request, so that the guest itself was not asked. */
   readonly isWithheld?: boolean
+  /** Set if a request has failed in a way that may pass. */
+  readonly hasFailed?: boolean
+  /** Set if this is an earlier answer, which stands while the request is failing. */
+  readonly isLastAnswer?: boolean
   readonly hasVirtualCard?: boolean
   readonly hasPendingChanges?: boolean
 }

@@ -1,3 +1,4 @@
+import { isPassingFailure, RequestFailures } from '../../../core/cluster/last-answers.ts'
 import type { GuestModel } from '../../../core/cluster/model-types.ts'
 import { getDependencies, isWatchdogGuest } from '../../../core/dependencies/queries.ts'
 import { chooseAddress } from '../../../core/guests/applications/addresses.ts'
@@ -30,7 +31,7 @@ import {
 import { chooseScope, listProbeTargets, type ProbeScope } from '../../../core/guests/applications/scope.ts'
 import { followStalls, isBackupLogDue, recordBackupReplies } from '../../../core/guests/applications/stalls.ts'
 import { listTitlesToRead, recordTitle } from '../../../core/guests/applications/titles.ts'
-import type { Application, ApplicationReply } from '../../../core/state/features/applications.ts'
+import type { Application, ApplicationReply, GuestNetwork } from '../../../core/state/features/applications.ts'
 import { elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../../core/time.ts'
 import type { GuestMonitorDeps } from '../deps.ts'
 import type { ApplicationTarget } from './probes.ts'
@@ -50,6 +51,7 @@ type PlannedProbe = { readonly guest: GuestModel; readonly application: Applicat
 export class ApplicationChecker {
   readonly #deps: GuestMonitorDeps
   readonly #tracker: ApplicationTracker
+  readonly #networkFailures = new RequestFailures()
   #lastRoundAt: Instant | undefined
 
   constructor(deps: GuestMonitorDeps, tracker: ApplicationTracker) {
@@ -179,8 +181,14 @@ export class ApplicationChecker {
 
   async #readNetwork(guest: GuestModel): Promise<void> {
     const result = await this.#deps.vms.readNetwork(guest)
-    const network = result.ok ? result.value : { addresses: [], error: result.sentence, isWithheld: true }
-    this.#tracker.observe(guest, { network: { ...network, at: this.#deps.clock.now() } })
+    const read: GuestNetwork = result.ok
+      ? result.value
+      : { addresses: [], error: result.sentence, isWithheld: true, hasFailed: isPassingFailure(result.code) }
+    const { observations, now } = this.#tracker.get(guest)
+    const last = observations.network
+    const stands = this.#networkFailures.record(guest.id, read.hasFailed === true, now)
+    const network = stands && last !== undefined && !last.hasFailed ? { ...last, isLastAnswer: true } : read
+    this.#tracker.observe(guest, { network: { ...network, at: now } })
   }
 
   async #readBackupModeIfDue(guest: GuestModel): Promise<void> {

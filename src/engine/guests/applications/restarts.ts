@@ -48,6 +48,7 @@ type DecisionWithRecord = RestartDecision & { readonly reset: RecordedReset }
 type OrderCheck = { readonly privileges?: Permissions; readonly guest?: GuestModel; readonly hold?: Hold }
 
 const NOT_RECORDED = 'The guest was not restarted, because that could not be recorded on disk.'
+const ADDRESS_UNREAD = { code: 'last-look', sentence: 'Proxmox has failed to report its address and configuration.' }
 
 function decideWithRecord(
   evidence: RestartEvidence,
@@ -156,8 +157,9 @@ export class ApplicationRestarts {
     const check = await runFinalCheck(this.#deps, guest, { probe: () => this.#checker.recheck(guest) })
     if (check === undefined) return
     const context = this.#tracker.createRestartContext(this.#tracker.getSurroundings())
+    const isAddressUnread = this.#tracker.get(guest).observations.network?.isLastAnswer
     const decision = check.ok
-      ? this.#decide(check.guest, context)
+      ? this.#decide(check.guest, context, isAddressUnread ? ADDRESS_UNREAD : undefined)
       : this.#decide(guest, context, { code: 'last-look', sentence: check.sentence })
     // Only the final check sees this hold, so the restart would be announced and withdrawn again and again.
     if (decision.action === 'withdraw')

@@ -2,6 +2,7 @@ import { assessGuest, isOwnBoot } from '../../../core/assessment/assess.ts'
 import { createClusterContext } from '../../../core/checks/frame/context.ts'
 import { listConfirmableIds } from '../../../core/checks/guests/application-results.ts'
 import type { ApplicationFacts } from '../../../core/cluster/external-facts.ts'
+import { withLastAnswer, withLastAnswers } from '../../../core/cluster/last-answers.ts'
 import type { ClusterModel, GuestModel } from '../../../core/cluster/model-types.ts'
 import { formatCount, formatGuestName, formatShortList } from '../../../core/format.ts'
 import {
@@ -122,7 +123,7 @@ export class ApplicationTracker implements ApplicationFacts {
 
   describe(guest: GuestModel, assumed?: ApplicationChoice): ApplicationReport {
     const { state, watch, applications, gate } = this.#deps
-    const watched = this.#assume(guest, assumed)
+    const watched = this.#assume(withLastAnswer(guest), assumed)
     const { record, now } = watched
     const watchedMs = this.#getWatchedMs()
     const history = isInterrupted(watchedMs, now.wallMs) ? endHistory(record.history, watchedMs) : record.history
@@ -160,7 +161,7 @@ export class ApplicationTracker implements ApplicationFacts {
 
   getSurroundings(): Surroundings {
     const { state, applications, toHoldTarget } = this.#deps
-    const model = this.#deps.model()
+    const model = withLastAnswers(this.#deps.model())
     const facts = applications.facts()
     const context = createClusterContext(model, { ...applications.getCheckInputs?.(), evidence: facts })
     return {
