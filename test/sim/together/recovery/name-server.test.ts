@@ -99,5 +99,5 @@ deepTest('a name server that has lost its upstream servers is not called down, a
   await rig.site.pass(4 * MINUTE_MS)
   expect(firing(rig.site)).toEqual([])
   await rig.site.pass(4 * MINUTE_MS)
-  expect(firing(rig.site)).toEqual([expect.stringContaining('The name server responds, but cannot resolve any')])
+  expect(firing(rig.site)).toEqual([expect.stringContaining('app (102) on pve1, responds, but cannot resolve any')])
 })
