@@ -67,9 +67,11 @@ function readApplication(site: Site, line: Element): ApplicationRow {
   return { guest, port: readPort(line), state, outlook, mayBeOff: /may be off for/.test(line.text) }
 }
 
+/** `line` is the row of an application, or an alert or a problem about one, whose title may be in the fold around it. */
 export function readPort(line: Element): number {
-  const title = findUnfolder(line)?.attributes['aria-label'] ?? line.text
-  const port = Number(/port (\d+)/.exec(title)?.[1])
+  const text = `${line.text} ${line.closest('details')?.find('summary')?.text}`
+  const title = findUnfolder(line)?.attributes['aria-label'] ?? text
+  const port = Number(/port (\d+)/i.exec(title)?.[1])
   assert(port > 0, `The row "${line.text}" names no port.`)
   return port
 }
