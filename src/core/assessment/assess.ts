@@ -98,7 +98,9 @@ function hasFailed(guest: GuestModel, assessment: GuestAssessment, { now }: Gues
     case 'stopped': {
       const isMissed =
         cause === 'unexplained' && isExpectedToRun(guest, assessment) && explainDelay(assessment) === undefined
-      return stop?.cause === 'oom' || (isMissed && now.wallMs - failedMs >= MISSED_AFTER_S * 1000)
+      return (
+        stop?.cause === 'oom' || stop?.cause === 'crash' || (isMissed && now.wallMs - failedMs >= MISSED_AFTER_S * 1000)
+      )
     }
     default:
       return false

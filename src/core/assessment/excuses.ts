@@ -81,8 +81,8 @@ function findTaskExcuse(guest: GuestModel, { model }: GuestFacts): Excuse | unde
 
 function findNodeExcuse(guest: GuestModel, { stop }: Standing, facts: GuestFacts): Excuse | undefined {
   const presence = facts.presence(guest.node)
-  // Maintenance is no excuse for a guest that the watchdog's own restart has left off.
-  if (presence.stop === undefined && stop?.cause === 'restart') return undefined
+  // Maintenance is no excuse for a guest that the watchdog's own restart or reset has left off.
+  if (presence.stop === undefined && (stop?.cause === 'restart' || stop?.cause === 'reset')) return undefined
   const sentence = presence.reason ?? explainBusyNode(guest, facts)
   return sentence === undefined ? undefined : { code: 'node', sentence }
 }

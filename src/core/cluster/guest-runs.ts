@@ -169,7 +169,7 @@ function followHeldBytes(guest: GuestModel, run: GuestRun, seenS: number | undef
 
 /** A kill frees only what the guest held at that moment. The journal may show the kill after the stop has been seen. */
 function findLastHeldBytes({ id }: GuestModel, { stop, heldBytes }: GuestRun, previous: ClusterModel | undefined) {
-  const mayBeKilled = stop?.cause === 'oom' || stop?.cause === 'unknown'
+  const mayBeKilled = stop?.cause === 'oom' || stop?.cause === 'unknown' || stop?.cause === 'crash'
   const last = mayBeKilled && previous && indexGuestsById(previous.guests).get(id)
   return (last && getHeldBytes(last)) || heldBytes
 }
@@ -193,7 +193,7 @@ function listCompanions(
 /** Reports whether a guest has stopped for a reason of its own, and not together with the others on its node. */
 export function wasStoppedAlone(run: GuestRun | undefined): boolean {
   const cause = run?.stop?.cause
-  return cause === 'person' || cause === 'unknown' || cause === 'oom'
+  return cause === 'person' || cause === 'unknown' || cause === 'oom' || cause === 'reset' || cause === 'crash'
 }
 
 /** Tasks are polled less often than guests, so an older list of them may lack a backup that has just begun. */

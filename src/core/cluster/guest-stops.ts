@@ -7,6 +7,8 @@ import type { LastReboots, RebootCause } from '../reboots/types.ts'
 import { LOSS_CAUSES, type LossCause, type LostGuests } from '../state/features/guest-repairs.ts'
 import type { State } from '../state/types.ts'
 import { addMs, elapsedMs, type Instant, MINUTE_S } from '../time.ts'
+import { isContainerCrash } from './container-crashes.ts'
+import type { ExternalFacts } from './external-facts.ts'
 import { isManagedByHa, shouldRun } from './guest-state.ts'
 import {
   findFailedStart,
@@ -53,7 +55,7 @@ export type GuestStop = {
   readonly nextBootS?: number
 }
 
-export type StopEvidence = {
+export type StopEvidence = Pick<ExternalFacts, 'applications' | 'isMuted'> & {
   readonly state: State
   readonly model: ClusterModel
   /** The cluster's tasks, and those that were read from a node's own log. */
@@ -243,7 +245,11 @@ function findCause(guest: GuestModel, history: GuestHistory, evidence: StopEvide
       ? { cause: 'person', atS: task.startS, user: task.user }
       : explainNodeStop(guest, task.startS, evidence)
   }
-  return findCauseWithoutTask(guest, history, evidence)
+  // A crash is a stop without a task, which the journal or a boot can still explain otherwise.
+  const unexplained: GuestStop | undefined = stop?.cause === 'crash' ? { cause: 'unknown', atS: stop.atS } : stop
+  const found = findCauseWithoutTask(guest, { ...history, stop: unexplained }, evidence)
+  const hasCrashed = found.cause === 'unknown' && isContainerCrash(guest, history, found, evidence)
+  return hasCrashed ? { cause: 'crash', atS: found.atS } : found
 }
 
 function mayHaveStoppedWithNode({ node, task, stoppedMs = Infinity }: GuestHistory, model: ClusterModel): boolean {
@@ -432,6 +438,8 @@ export function describeStop({ cause, user }: Pick<GuestStop, 'cause' | 'user'>,
       return 'was shut down for a restart'
     case 'reset':
       return 'was stopped because its QEMU process had frozen'
+    case 'crash':
+      return 'has stopped because its program ended'
     case 'person':
       return user === undefined ? 'was stopped on purpose' : `was stopped by ${user}`
     case 'node-stop':

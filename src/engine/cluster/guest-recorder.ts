@@ -94,7 +94,7 @@ export class GuestRecorder {
 
   /** Brings the records up to date, and returns them. Only the leader repairs guests. */
   update(
-    facts: Pick<RepairEvidence, 'model' | 'oomKills' | 'reboots' | 'boots' | 'folders'> &
+    facts: Pick<RepairEvidence, 'model' | 'oomKills' | 'reboots' | 'boots' | 'folders' | 'applications' | 'isMuted'> &
       Pick<StartallEvidence, 'bulkStarts'>,
     isLeader: boolean,
   ): ReadinessFacts {

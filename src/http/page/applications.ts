@@ -101,7 +101,7 @@ async function previewOwnEffect(daemon: Daemon, request: ApplicationChoiceReques
   const view = findView(daemon, request)
   if (view === undefined) return refuseUnknownGuest(request)
   if (choice.do === 'allow-restart') {
-    if (choice.isAllowed) return previewRestartConsent(daemon.state(), view.title, [view])
+    if (choice.isAllowed) return previewRestartConsent(daemon, view.title, [view])
     return { will: [`${view.title} will no longer be restarted when its applications are down.`] }
   }
   if (choice.do === 'add') {
@@ -200,15 +200,26 @@ function previewDeletion(subject: string, { state }: ApplicationView, outlook: r
 
 export function previewRestartConsents(daemon: Daemon, guests: readonly GuestOrderRequest[]): PreviewDetails {
   const views = guests.flatMap((request) => findView(daemon, request) ?? [])
-  return previewRestartConsent(daemon.state(), 'Each guest that you tick', views)
+  return previewRestartConsent(daemon, 'Each guest that you tick', views)
 }
 
-function previewRestartConsent(state: State, subject: string, views: readonly GuestApplicationsView[]): PreviewDetails {
+function previewRestartConsent(
+  daemon: Daemon,
+  subject: string,
+  views: readonly GuestApplicationsView[],
+): PreviewDetails {
+  const state = daemon.state()
+  const hasOciContainer = views.some(
+    ({ cluster, guest }) => findGuests(daemon, `${cluster}/${guest}`)[0]?.guest.isApplication,
+  )
   return {
     will: [
       `${subject} will be rebooted cleanly if all its watched applications are down, or an essential one is.`,
       'You will be warned five minutes ahead, also in quiet hours. Acknowledging that warning cancels the restart.',
       'It will be restarted once for each outage, and at most three times a day.',
+      ...(hasOciContainer
+        ? ['An OCI container whose program has ended will be started again, without a warning.']
+        : []),
       ...(views.some(({ applications }) => applications.some(({ protocol }) => protocol === 'dns'))
         ? [DNS_RESTART_RULE]
         : []),

@@ -5,7 +5,8 @@ export const GUEST_NOTICES = {
   ProxmoxGuestsBroughtBack: notice({
     severity: 'info',
     about: 'host',
-    means: 'The watchdog has started or resumed guests that a failure had stopped.',
+    means:
+      'The watchdog has started or resumed guests that a failure had stopped. It is critical if an OCI container has crashed, and that is its third failure within a day.',
     find: findRepairNotices,
     summary: firstClause,
   }),

@@ -1,3 +1,4 @@
+import { REPEATED_FAILURE_COUNT } from '../../assessment/outages.ts'
 import { describeStop } from '../../cluster/guest-stops.ts'
 import type { EventCode } from '../../codes.ts'
 import { formatGuestName, formatShortList } from '../../format.ts'
@@ -6,7 +7,7 @@ import { isReportedDown } from '../../queries/guest-reports.ts'
 import { type GuestRepair, getLostS } from '../../state/features/guest-repairs.ts'
 import { findEventHost } from '../../state/node-hosts.ts'
 import type { State } from '../../state/types.ts'
-import { MINUTE_S } from '../../time.ts'
+import { DAY_MS, MINUTE_S } from '../../time.ts'
 import type { AlertContext } from './condition.ts'
 import type { Notice } from './declaration.ts'
 
@@ -36,7 +37,18 @@ export function findRepairNotices({ draft, state, previousState }: AlertContext)
   )
   if (related.some(isAwaitingTurn) || repaired.every((repair) => hasFiringAlert(state, repair))) return []
   const subject = findEventHost(state, latest.cluster, latest.node) ?? latest.node
-  return [{ subject, message: describeRepairs(state, repaired) }]
+  const message = describeRepairs(state, repaired)
+  const crashing = repaired.filter((repair) => keepsCrashing(state, repair, draft.now.wallMs))
+  if (crashing.length === 0) return [{ subject, message }]
+  const advice = `Check the log of ${formatShortList(crashing.map(formatGuestName))}, which keeps failing.`
+  return [{ subject, message: `${message} ${advice}`, severity: 'critical' }]
+}
+
+/** A crash that is repaired has no alert that could ring for the third failure within a day. */
+function keepsCrashing({ guestRecords }: State, { cluster, guest, history }: GuestRepair, nowMs: number): boolean {
+  const { startsMs = [], isOpen } = guestRecords[`${cluster}/${guest}`]?.outages ?? {}
+  const failureCount = startsMs.filter((ms) => nowMs - ms < DAY_MS).length
+  return history.at(-1)?.cause === 'crash' && isOpen === true && failureCount >= REPEATED_FAILURE_COUNT
 }
 
 function isAwaitingTurn(repair: GuestRepair | undefined): boolean {

@@ -62,6 +62,12 @@ export function listRecentRestarts({ record, now }: GuestApplications) {
   return record.restarts.filter((at) => elapsedMs(at, now) < DAY_MS)
 }
 
+/** The starts of a crashed container count towards its daily restarts. */
+function countRecentCrashStarts({ guest, now }: WatchedGuest, { state, model }: Surroundings): number {
+  const { history = [] } = state.guestRepairs[`${model.cluster}/${guest.id}`] ?? {}
+  return history.filter(({ at, cause }) => cause === 'crash' && elapsedMs(at, now) < DAY_MS).length
+}
+
 export function collectRestartEvidence(watched: WatchedGuest, context: RestartContext): RestartEvidence {
   const { guest, record, observations, now } = watched
   const listed = listWatched(watched)
@@ -92,7 +98,7 @@ export function collectRestartEvidence(watched: WatchedGuest, context: RestartCo
     restart: record.restart && { stage: record.restart.stage, at: record.restart.at },
     isInterrupted: isRestartInterrupted(watched, context),
     announcement: context.announcement,
-    recentRestarts: listRecentRestarts(watched).length,
+    recentRestarts: listRecentRestarts(watched).length + countRecentCrashStarts(watched, context),
     blocker:
       findLastingBlocker(watched, context.model.cluster, context.state, context.facts) ??
       findExcuse(guest, context) ??

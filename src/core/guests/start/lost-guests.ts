@@ -119,6 +119,9 @@ function findObstacle(guest: GuestModel, loss: GuestLoss, evidence: RepairEviden
       : lastTask?.kind === 'start' && (lastTask.endS ?? 0) > loss.atS
   if (isStarting || (loss.cause === 'restart' && hasJustRebooted(guest, evidence)))
     return { code: 'starting', sentence: 'It is being started.' }
+  // A person's task, or a kill for memory, shows within this time.
+  if (loss.cause === 'crash' && getNodeTimes(model, node).nowS - loss.atS < MINUTE_S)
+    return { code: 'starting', sentence: 'It is given a minute, in case it is rebooting.' }
   if (guest.onboot === undefined) return { code: 'unread', sentence: 'Its configuration has not been read yet.' }
   // A guest may have all of its disks passed through, as a NAS that serves the other storages does.
   const storage = guest.needs?.length === 0 ? undefined : describeInactiveStorage(guest, model)

@@ -16,6 +16,7 @@ const EVIDENCE: Readonly<Record<LossCause, string>> = {
   oom: 'The kernel logged the kill, no task has stopped it, and its node has enough free memory.',
   restart: 'The watchdog had asked it to reboot, and no task has stopped it since.',
   reset: 'The watchdog had stopped it in order to reset it, and no other task has stopped it.',
+  crash: 'Its restarts are allowed, it runs one program, and it has stopped without a task or a recent console.',
   'io-error': 'QEMU reports the state io-error.',
 }
 

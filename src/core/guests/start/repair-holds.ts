@@ -34,9 +34,9 @@ export function findRepairPurpose(state: State, key: string, cause: LossCause): 
   return guests?.restart || includesStart(cause) ? 'guest-repair' : undefined
 }
 
-/** The consent to restart or reset a guest includes starting it again. */
+/** The consent to restart or reset a guest includes starting it again. A stop counts as a crash only with that consent. */
 export function includesStart(cause: LossCause): boolean {
-  return cause === 'restart' || cause === 'reset'
+  return cause === 'restart' || cause === 'reset' || cause === 'crash'
 }
 
 function hasOrderFailed({ guestApplications, guestRecords }: State, key: string, cause: LossCause): boolean {
@@ -123,13 +123,20 @@ function checkKills(draft: Draft, { observed, loss, repair }: RepairCase, lost: 
   return { code: 'kills-others', sentence, lasting: true }
 }
 
+/** Restarts and starts after a crash share one daily limit. */
+function countRecentRestarts({ state, now }: Draft, { cluster, guest }: GuestRepair): number {
+  const { restarts = [] } = state.guestApplications[`${cluster}/${guest}`] ?? {}
+  return restarts.filter((at) => elapsedMs(at, now) < DAY_MS).length
+}
+
 function checkBudget(draft: Draft, { loss, repair }: RepairCase): Hold | undefined {
   // The limits of resets were applied before the VM was stopped.
   if (loss.cause === 'reset') return undefined
   const earlier = listEarlierRepairs(draft, repair).filter(({ cause }) => cause === loss.cause)
-  const isOwnFault = loss.cause === 'oom' || loss.cause === 'io-error'
-  if (earlier.length >= (isOwnFault ? MAX_DAILY_REPAIRS : MAX_DAILY_REPAIRS_WITH_NODE)) {
-    const sentence = `It has been brought back ${formatCount(earlier.length, 'time')} within a day.`
+  const isOwnFault = loss.cause === 'oom' || loss.cause === 'io-error' || loss.cause === 'crash'
+  const count = earlier.length + (loss.cause === 'crash' ? countRecentRestarts(draft, repair) : 0)
+  if (count >= (isOwnFault ? MAX_DAILY_REPAIRS : MAX_DAILY_REPAIRS_WITH_NODE)) {
+    const sentence = `It has been brought back ${formatCount(count, 'time')} within a day.`
     return { code: 'daily-budget', sentence, lasting: true }
   }
   const last = earlier.at(-1)

@@ -12,6 +12,7 @@ export const LOSS_CAUSES = [
   'io-error',
   'restart',
   'reset',
+  'crash',
 ] as const
 export type LossCause = (typeof LOSS_CAUSES)[number]
 
