@@ -67,8 +67,6 @@ export type EndpointState = {
 /** Provides read-only access to one Proxmox cluster and caches its polled state. No method throws. */
 export interface ClusterWatch {
   readonly cluster: string
-  /** The API token or user that sends the requests, as the UPID of a task names it. */
-  readonly authId: string
   /**
    * The poll interval for fast-changing data. Callers use the interval to decide whether data is stale. Defaults to 15
    * s.

@@ -13,7 +13,6 @@ const REFUSED = { ok: false, code: 'not-supported', sentence: 'This test asks fo
 
 /** A fake `ClusterWatch` that returns the views a test gives it, and records history queries. */
 export class FakeCluster implements ClusterWatch {
-  readonly authId = 'watchdog@pve!main'
   known: ClusterViews
   pollMs = 15_000
   counted: ApiCallStats[] = []

@@ -82,7 +82,7 @@ class PollingClusterWatch implements WritableCluster {
   readonly cluster: string
   readonly pollMs: number
   readonly checkSource: CheckSource
-  readonly authId: string
+  readonly #authId: string
   readonly #clock: Clock
   readonly #pollers: readonly EndpointPoller[]
   readonly #listeners = new Set<() => void>()
@@ -101,7 +101,7 @@ class PollingClusterWatch implements WritableCluster {
     this.#missingGuests = new MissingGuests(knownGuests)
     this.pollMs = settings.pollMs
     const { auth, tls, timeoutMs } = settings
-    this.authId = auth.kind === 'token' ? auth.id : auth.username
+    this.#authId = auth.kind === 'token' ? auth.id : auth.username
     const clusterSemaphore = new Semaphore(CALLS_PER_ENDPOINT * settings.endpoints.length)
     const logs = new TaskLogCache()
     const guests = new Map<string, GuestResource>()
@@ -164,7 +164,7 @@ class PollingClusterWatch implements WritableCluster {
         this.#missingGuests.complete(collectClusterViews(this.cluster, this.#pollers, this.#currentRoles())),
       ),
       relayed: this.#relayedNodes.readings,
-      authId: this.authId,
+      authId: this.#authId,
     }
     return this.#views
   }

@@ -3,7 +3,7 @@ import { MINUTE_S } from '../time.ts'
 import type { GuestHistory, GuestStop, StopEvidence } from './guest-stops.ts'
 import { listStopTasks, type PowerTask } from './guest-tasks.ts'
 import type { GuestModel } from './model-types.ts'
-import { isTaskSuccessful } from './tasks.ts'
+import { getAuthId, isTaskSuccessful } from './tasks.ts'
 import type { Task } from './types.ts'
 
 // This file tells the watchdog's own stop of a frozen QEMU process from a person's, which must not be undone.
@@ -35,6 +35,6 @@ function matchesRequest({ user, startS }: PowerTask, request: StopRequest): bool
 
 /** Only the UPID always names the token. A stop that has failed shows its user's will too, if it met the watchdog's. */
 function isPersonsStop(task: Task, own: PowerTask, { user }: StopRequest): boolean {
-  if (task.startS === own.startS && task.upid.endsWith(`:${user}:`)) return false
+  if (task.startS === own.startS && getAuthId(task) === user) return false
   return (task.endS ?? Infinity) >= own.startS - (isTaskSuccessful(task) ? MINUTE_S : 0)
 }

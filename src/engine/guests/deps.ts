@@ -27,7 +27,7 @@ import type { ApplicationTarget } from './applications/probes.ts'
 /** The dependencies of the VM monitor for one cluster. */
 export type GuestMonitorDeps = {
   readonly clock: Clock
-  readonly watch: Pick<ClusterWatch, 'cluster' | 'authId' | 'refresh' | 'inspectGuest' | 'permissions'>
+  readonly watch: Pick<ClusterWatch, 'cluster' | 'refresh' | 'inspectGuest' | 'permissions'>
   /** Set in a multi-instance setup, where only the leader monitors guests. */
   readonly gate?: LeaderGate
   readonly vms: VmApi

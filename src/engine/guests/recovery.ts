@@ -382,9 +382,10 @@ export class GuestRecovery {
   }
 
   #withStopRequest({ node }: GuestModel, { record, observations }: GuestMonitorState): GuestMonitorState {
+    const model = this.#deps.model()
     const stopRequest = {
-      atS: getNodeTimes(this.#deps.model(), node).nowS,
-      user: this.#deps.watch.authId,
+      atS: getNodeTimes(model, node).nowS,
+      user: model.authId ?? '',
       process: record.run.process,
       isOrdered: record.resetOrderedAt !== undefined,
     }

@@ -151,7 +151,6 @@ const NOT_SUPPORTED = { ok: false, code: 'not-supported', sentence: 'Not in this
 /** A cluster of fake nodes. As in the real poller, the last reported status of an unreachable node is retained. */
 export class FakeClusterWatch implements ClusterWatch {
   readonly cluster: string
-  readonly authId = 'watchdog@pve!main'
   readonly nodes: readonly FakeNode[]
   readonly unreachableNodes = new Set<string>()
   readonly #listeners = new Set<() => void>()

@@ -8,7 +8,6 @@ const NOT_SUPPORTED = { ok: false, code: 'not-supported', sentence: 'The fake do
 /** A fake cluster client that returns the node data which a test has set. */
 export class ScriptedWatch implements ClusterWatch {
   readonly cluster: string
-  readonly authId = 'watchdog@pve!main'
   readonly started: string[] = []
   readonly refreshedSections: Section[] = []
   readonly listeners = new Set<() => void>()

@@ -13,7 +13,6 @@ const NOT_SUPPORTED = { ok: false, code: 'not-supported', sentence: 'This test a
  */
 export class FakeHaCluster implements WritableCluster {
   readonly cluster = 'home'
-  readonly authId = 'watchdog@pve!main'
   armedState: 'armed' | 'standby' | 'disarming' | 'disarmed' | 'unknown' = 'armed'
   services: readonly string[] = ['vm:100']
   serviceState: string | undefined
@@ -80,7 +79,6 @@ export class FakeHaCluster implements WritableCluster {
     const never = new Promise<never>(() => {})
     return {
       cluster: this.cluster,
-      authId: this.authId,
       views: () => this.views(),
       refresh: () => this.refresh(),
       runAction: (action) => (isAlive() ? this.runAction(action) : never),
