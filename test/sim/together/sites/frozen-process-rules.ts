@@ -4,6 +4,7 @@ import type { Guest } from '../../../../src/lab/world/index.ts'
 import { MINUTE_MS, type Site } from '../site.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { Report } from './findings.ts'
+import { lengthOf } from './guest-history.ts'
 import { hasResets, type SiteSpec } from './traits.ts'
 
 const SILENT_MS = 5 * MINUTE_MS
@@ -63,6 +64,7 @@ export class FrozenProcessRules {
     if (this.#chronicle.guests.isPressed(guest)) return undefined
     if (!hasResets(this.#spec)) return 'without its owner’s consent'
     if (time.nowMs - (frozen?.sinceMs ?? time.nowMs) < SILENT_MS) return 'before it had been silent for five minutes'
+    if (this.#measureHaltMs(guest) > MINUTE_MS) return 'although it had been halted before its process froze'
     if (this.#chronicle.guests.hasOpenConsole(guest)) return 'while its console was open'
     return pendingDevices === undefined ? undefined : 'although it had pending changes'
   }
@@ -72,7 +74,13 @@ export class FrozenProcessRules {
     const { frozen, pendingDevices } = getGuestSystem(guest)
     const isKnown = (frozen?.sinceMs ?? 0) - guest.sinceMs >= KNOWN_AFTER_MS
     const hasResetsLeft = this.#resets.filter((each) => each === guest).length < MAX_RESETS_PER_OUTAGE
-    return isKnown && hasResetsLeft && pendingDevices === undefined
+    return isKnown && hasResetsLeft && pendingDevices === undefined && this.#measureHaltMs(guest) === 0
+  }
+
+  /** Returns for how long a fault, such as an I/O error, had halted the VM when its process froze. */
+  #measureHaltMs(guest: Guest): number {
+    const before = this.#chronicle.guests.historyOf(guest).phases.at(-2)
+    return before?.condition === 'frozen' ? lengthOf(before) : 0
   }
 
   #awaitsStart(guest: Guest): boolean {
