@@ -1,9 +1,9 @@
 import { HOUR_S, MINUTE_MS, MINUTE_S } from '../time.ts'
 import { isSilenced } from './guest-state.ts'
-import type { GuestHistory, GuestStop, StopEvidence } from './guest-stops.ts'
 import { isStartTask } from './guest-tasks.ts'
 import type { GuestModel } from './model-types.ts'
 import { toWallMs } from './node-times.ts'
+import type { GuestHistory, GuestStop, StopEvidence } from './stop-types.ts'
 import { CONSOLE_TASKS, isTaskForGuest } from './tasks.ts'
 
 // An OCI container runs one program, and stops without a task when that ends. Nobody logs in to power it off, so this

@@ -1,8 +1,8 @@
 import type { StopRequest } from '../state/features/guests.ts'
 import { MINUTE_S } from '../time.ts'
-import type { GuestHistory, GuestStop, StopEvidence } from './guest-stops.ts'
 import { listStopTasks, type PowerTask } from './guest-tasks.ts'
 import type { GuestModel } from './model-types.ts'
+import type { GuestHistory, GuestStop, StopEvidence } from './stop-types.ts'
 import { getAuthId, isTaskSuccessful } from './tasks.ts'
 import type { Task } from './types.ts'
 
