@@ -33,7 +33,9 @@ async function open(signs, fields = {}) {
   const run = { node: 'pve1', upMs: 1 }
   const journal = new MemoryServiceJournal()
   const state = initialState(EMPTY_SNAPSHOT, POLICY, NOW)
-  const checks = signs.application ? [{ id: '80', choice: signs.application, downAfterMs: signs.downAfterMs }] : []
+  const checks = signs.application
+    ? [{ id: '80', path: '/', choice: signs.application, downAfterMs: signs.downAfterMs }]
+    : []
   const deps = {
     journal,
     watch: MODEL,
