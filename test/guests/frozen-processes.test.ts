@@ -47,7 +47,13 @@ const fillStorage = ({ cluster }: GuestSite) => cluster.storages.map((each) => O
 const freezeOther = (site: GuestSite) => freeze(site, DB)
 
 function stopPool({ core }: GuestSite): void {
-  const input = { kind: 'observed', name: 'PvePoolStopped', subject: 'main/pve1/tank', holds: true, sentence: '' } as const
+  const input = {
+    kind: 'observed',
+    name: 'PvePoolStopped',
+    subject: 'main/pve1/tank',
+    holds: true,
+    sentence: '',
+  } as const
   core.change(undefined, input)
 }
 
@@ -140,6 +146,20 @@ test.for<[string, Happening]>([
   await site.pass(6)
   expect([actions(site), site.isHungAlertFiring()]).toEqual([[], false])
 })
+
+test.for(['hasPendingChanges', 'ping'] as const)(
+  'a failure of %s delays the stop, and raises no alert',
+  async (method) => {
+    const site = await openFrozenSite({ recovery: { ...RECOVERY, afterMs: 300_000 } })
+    await site.pass(5)
+    const spy = vi.spyOn(site.vms, method).mockResolvedValue(TIMEOUT)
+    await site.pass(1)
+    expect([actions(site), site.isHungAlertFiring()]).toEqual([[], false])
+    spy.mockRestore()
+    await site.pass(0.5)
+    expect(actions(site)).toEqual(['stop'])
+  },
+)
 
 test('a frozen process is not stopped if a change becomes pending just before the final check', async () => {
   const site = await openFrozenSite()

@@ -169,8 +169,9 @@ export function listRespondingAddresses({ record: { run, signs } }: GuestMonitor
 
 /** What has been learned about a VM whose QEMU process does not respond. */
 type UnresponsiveVmReplies = {
-  /** `unknown` if the ping may not have reached the agent, and `none` if the VM has no agent to ask. */
-  readonly agent: 'life' | 'silence' | 'unknown' | 'none'
+  readonly hasAgentAnswered: boolean
+  /** Whether the ping may not have reached its agent. */
+  readonly isAgentUnknown: boolean
   readonly probes: ProbeReplies
   readonly hasApplicationAnswered: boolean
   readonly hasPendingChanges?: boolean
@@ -178,7 +179,7 @@ type UnresponsiveVmReplies = {
 
 export function recordUnresponsiveVmReplies(
   monitor: GuestMonitorState,
-  { agent, probes, hasApplicationAnswered, hasPendingChanges }: UnresponsiveVmReplies,
+  { hasAgentAnswered, isAgentUnknown, probes, hasApplicationAnswered, hasPendingChanges }: UnresponsiveVmReplies,
   now: Instant,
 ): GuestMonitorState {
   const addresses = listRespondingAddresses(monitor)
@@ -186,11 +187,11 @@ export function recordUnresponsiveVmReplies(
   const observations = {
     ...monitor.observations,
     hasPendingChanges,
-    areProbesDown: areAddressesSilent && agent !== 'unknown',
+    areProbesDown: areAddressesSilent && !isAgentUnknown,
     silentSince: hasApplicationAnswered ? undefined : monitor.observations.silentSince,
   }
   const next = { record: monitor.record, observations }
-  return agent === 'life' || probes.responded.length > 0 ? markAlive(next, now) : next
+  return hasAgentAnswered || probes.responded.length > 0 ? markAlive(next, now) : next
 }
 
 export function inactiveMs({ observations }: GuestMonitorState, now: Instant): number {

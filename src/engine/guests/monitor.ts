@@ -330,8 +330,10 @@ export class GuestMonitor {
       record,
       observations: { ...observations, lastCheckedAt: now, wasRecoveryEnabled: this.deps.recovery() !== undefined },
     }))
-    if (isUnresponsive(this.guestStates.getState(guest.id)))
-      return this.#recovery.askUnresponsiveVm(guest, this.#shouldPing(guest))
+    if (isUnresponsive(this.guestStates.getState(guest.id))) {
+      await this.#recovery.askUnresponsiveVm(guest, this.#shouldPing(guest))
+      return
+    }
     if (guest.agent === true) {
       const agentResponded = this.#shouldPing(guest) ? await this.#recovery.checkLiveness(guest) : undefined
       if (agentResponded !== false && this.#hasDevice(guest)) await this.#readBoot(guest)

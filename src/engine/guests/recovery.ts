@@ -98,6 +98,7 @@ export class GuestRecovery {
   /** The IDs of the VMs for which a failed resume has been reported since their last reset. */
   readonly #failedResumes = new Set<string>()
   readonly #failedPings = new RequestFailures()
+  readonly #failedInquiries = new RequestFailures()
   readonly #failedChecks = new RequestFailures()
 
   constructor(deps: GuestMonitorDeps, tracks: GuestTracker, applications: ApplicationTracker) {
@@ -131,30 +132,32 @@ export class GuestRecovery {
     return agentResponded
   }
 
-  /** Looks for life in a VM whose QEMU process has not answered, and reads what its stop would change. */
-  async askUnresponsiveVm(guest: GuestModel, asksAgent: boolean): Promise<void> {
+  /**
+   * Looks for life in a VM whose QEMU process has not answered, and reads what its stop would change. Returns false if a
+   * request has failed, so that its last answer stands for now.
+   */
+  async askUnresponsiveVm(guest: GuestModel, asksAgent: boolean): Promise<boolean> {
     const { vms, probe, clock } = this.#deps
     const monitor = this.#tracks.getState(guest.id)
     const addresses = [...listRespondingAddresses(monitor), monitor.record.signs?.address ?? []].flat()
-    const [agent, probes, pending] = await Promise.all([
-      asksAgent ? this.#askAgent(guest) : ('none' as const),
+    const [ping, probes, pending] = await Promise.all([
+      asksAgent ? vms.ping(guest) : undefined,
       probe(guest, addresses),
       vms.hasPendingChanges(guest),
     ])
+    const hasFailed = [ping, pending].some((outcome) => outcome?.ok === false && isPassingFailure(outcome.code))
+    const stands = this.#failedInquiries.record(guest.id, hasFailed, clock.now())
     const answers = listApplicationSigns(this.#applications.get(guest), measureHangMs(monitor, clock.now()))
+    const lastPending = stands ? monitor.observations.hasPendingChanges : undefined
     const replies = {
-      agent,
+      hasAgentAnswered: ping?.ok === true,
+      isAgentUnknown: ping?.ok === false && ping.code !== 'agent-no-reply' && !stands,
       probes,
       hasApplicationAnswered: answers.length > 0,
-      hasPendingChanges: pending.ok ? pending.value : undefined,
+      hasPendingChanges: pending.ok ? pending.value : lastPending,
     }
     this.#tracks.update(guest, (guestState, now) => recordUnresponsiveVmReplies(guestState, replies, now))
-  }
-
-  async #askAgent(guest: GuestModel): Promise<'life' | 'silence' | 'unknown'> {
-    const ping = await this.#deps.vms.ping(guest)
-    if (ping.ok) return 'life'
-    return ping.code === 'agent-no-reply' ? 'silence' : 'unknown'
+    return !stands
   }
 
   /**
@@ -305,13 +308,15 @@ export class GuestRecovery {
   }
 
   #runFinalCheck(guest: GuestModel) {
+    let isCurrent = true
     return runFinalCheck(this.#deps, guest, {
       probe: async () => {
         const monitor = this.#tracks.getState(guest.id)
-        if (isUnresponsive(monitor)) await this.askUnresponsiveVm(guest, guest.agent === true)
+        if (isUnresponsive(monitor)) isCurrent = await this.askUnresponsiveVm(guest, guest.agent === true)
         else if (!isHalted(monitor)) await this.checkLiveness(guest, { isFinal: true })
       },
       sample: async () => {
+        if (!isCurrent) return failure('unread', 'Proxmox has not answered about its agent or its pending changes.')
         const sample = await this.#deps.vms.sample(guest)
         if (sample.ok) this.#tracks.applySample(guest, sample.value)
         return sample
