@@ -123,6 +123,10 @@ export class GuestLog {
     return this.#site.cluster.tasks.some((task) => task.type === 'vzdump' && task.node === node && !task.endMs)
   }
 
+  hasOpenConsole(guest: Guest): boolean {
+    return this.#listConsoleTasks(guest).some(({ endMs }) => endMs === undefined)
+  }
+
   /** Reports whether a guest that has failed at `failedMs` is now behind a console. */
   isBehindConsole(guest: Guest, failedMs: number): boolean {
     const times = guest.running ? listConsoleTimes(this.#listConsoles(guest), failedMs) : []
@@ -136,11 +140,13 @@ export class GuestLog {
     return { name, vmid, phases, starts, furtherDeaths, mutes, backups, acknowledgements, consoles }
   }
 
-  #listConsoles({ vmid }: Guest): Period[] {
-    const { cluster, time } = this.#site
-    return cluster.tasks
-      .filter(({ type, id }) => type === 'vncproxy' && id === `${vmid}`)
-      .map(({ startMs, endMs = time.nowMs }) => ({ fromMs: startMs, toMs: endMs }))
+  #listConsoles(guest: Guest): Period[] {
+    const { nowMs } = this.#site.time
+    return this.#listConsoleTasks(guest).map(({ startMs, endMs = nowMs }) => ({ fromMs: startMs, toMs: endMs }))
+  }
+
+  #listConsoleTasks({ vmid }: Guest) {
+    return this.#site.cluster.tasks.filter(({ type, id }) => type === 'vncproxy' && id === `${vmid}`)
   }
 
   #entryOf(guest: Guest): Entry {
