@@ -88,7 +88,6 @@ export const listNodeGuests = (type: 'qemu' | 'lxc'): RouteHandler => {
       if (
         guest.type !== type ||
         view.node !== node.name ||
-        guest.visibility === 'unlisted' ||
         !hasPrivilege(call.caller, `/vms/${guest.vmid}`, 'VM.Audit')
       ) {
         return []
@@ -139,7 +138,7 @@ export function requireLocalGuest(call: ApiCall, type: 'qemu' | 'lxc'): GuestVie
   const { world, cluster, node, parameters } = call
   const guest = cluster.guests.find((candidate) => candidate.type === type && `${candidate.vmid}` === parameters.vmid)
   const view = guest === undefined ? undefined : buildGuestView(world, node, guest)
-  if (view === undefined || view.node !== node.name || view.guest.visibility === 'unlisted') {
+  if (view === undefined || view.node !== node.name) {
     const folder = type === 'qemu' ? 'qemu-server' : 'lxc'
     const file = `nodes/${node.name}/${folder}/${parameters.vmid}.conf`
     throw new PveHttpError(500, `Configuration file '${file}' does not exist`)

@@ -36,7 +36,7 @@ function guestResources(call: ApiCall): object[] {
   const { services } = buildHaView(world, cluster, node)
   const pools = new Map(listVisiblePools(call).flatMap(({ pool, vmids = [] }) => vmids.map((vmid) => [vmid, { pool }])))
   return cluster.guests.flatMap((guest) =>
-    guest.visibility !== 'unlisted' && hasPrivilege(caller, `/vms/${guest.vmid}`, 'VM.Audit')
+    hasPrivilege(caller, `/vms/${guest.vmid}`, 'VM.Audit')
       ? [
           Object.assign(
             buildGuestRow(call, buildReportedGuestView(world, cluster, node, guest), services),

@@ -298,8 +298,8 @@ export type Guest = {
   deviceNode?: string
   /** Whether the root disk of a container is nearly full. */
   diskFull?: boolean
-  /** Set while Proxmox lists the guest without a status, or does not list it at all. */
-  visibility?: 'no-status' | 'unlisted'
+  /** Set while Proxmox lists the guest without a status. */
+  hasNoStatus?: boolean
   migrationFails?: boolean
   migration?: { readonly task: Task; readonly target: Node }
 }

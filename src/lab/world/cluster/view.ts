@@ -72,7 +72,7 @@ export function buildGuestView(world: World, viewer: Node, guest: Guest): GuestV
  */
 export function buildReportedGuestView(world: World, cluster: Cluster, viewer: Node, guest: Guest): GuestView {
   const view = buildGuestView(world, viewer, guest)
-  if (guest.visibility === 'no-status') return { ...view, status: 'unknown' }
+  if (guest.hasNoStatus) return { ...view, status: 'unknown' }
   const node = cluster.nodes.find(({ name }) => name === view.node)
   const stale = findStaleReport(world, node)
   if (stale !== undefined) return stale === 'expired' ? { ...view, status: 'unknown' } : repeatReport(view, stale)

@@ -33,7 +33,6 @@ export const SENTENCES = {
   'guest reboots itself': '$ reboots from inside',
   'guest loops': '$ reboots from inside every # min, and its application no longer starts',
   'guest has no status': 'Proxmox lists $ without a status for # min',
-  'guest is unlisted': 'Proxmox returns nothing about $ for # min',
   'requests fail': 'Proxmox responds with an error to each request of the kind "$" for # min',
   'requests time out': 'Proxmox does not respond to requests of the kind "$" for # min',
   'nas dies': 'the NAS dies',

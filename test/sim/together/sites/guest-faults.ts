@@ -48,8 +48,7 @@ export class GuestFaults {
       case 'guest loops':
         return isServing && this.#beginLoop(guest, forMs)
       case 'guest has no status':
-      case 'guest is unlisted':
-        return guest !== undefined && this.#hide(guest, kind === 'guest is unlisted' ? 'unlisted' : 'no-status', forMs)
+        return guest !== undefined && this.#hideStatus(guest, forMs)
       default:
         return undefined
     }
@@ -108,9 +107,9 @@ export class GuestFaults {
     return true
   }
 
-  async #hide(guest: Guest, visibility: Guest['visibility'], forMs: number): Promise<boolean> {
-    this.#change(`Proxmox hides ${guest.id} (${visibility})`, () => Object.assign(guest, { visibility }))
+  async #hideStatus(guest: Guest, forMs: number): Promise<boolean> {
+    this.#change(`Proxmox hides the status of ${guest.id}`, () => Object.assign(guest, { hasNoStatus: true }))
     await this.#site.sleep(forMs)
-    return this.#change(`Proxmox shows ${guest.id} again`, () => Object.assign(guest, { visibility: undefined }))
+    return this.#change(`Proxmox shows ${guest.id} again`, () => Object.assign(guest, { hasNoStatus: false }))
   }
 }

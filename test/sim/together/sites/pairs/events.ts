@@ -1,3 +1,4 @@
+import type { FailingRequest } from '../../failing-requests.ts'
 import type { Episode, EventKind } from '../episodes.ts'
 import { NEIGHBOUR, type SiteSpec, SUBJECT } from '../traits.ts'
 
@@ -41,6 +42,7 @@ export type Need =
 
 const FOR_GOOD = Number.POSITIVE_INFINITY
 const MUTE_MINUTES = 60
+const REQUEST_MINUTES = 1
 
 const at = (minute: number, kind: EventKind, minutes?: number): Episode =>
   minutes === undefined ? [minute, kind, SUBJECT] : [minute, kind, SUBJECT, minutes]
@@ -125,7 +127,8 @@ export const EVENTS = {
   neighbour: { steps: [NEIGHBOUR_AWAY], endsAt: 15 },
   'muted-neighbour': { steps: [[0, 'guest muted', NEIGHBOUR, MUTE_MINUTES], NEIGHBOUR_AWAY], endsAt: 15 },
   'no-status': { steps: [at(0, 'guest has no status', 1.5)], endsAt: 1.5, isHarmless: true },
-  unlisted: { steps: [at(0, 'guest is unlisted', 1.5)], endsAt: 1.5, isHarmless: true },
+  // Each occurrence says which request fails, and how.
+  'request-fails': { steps: [], endsAt: REQUEST_MINUTES, isHarmless: true },
   'watchdog-restart': { steps: [[0, 'restart']], isHarmless: true },
   'node-reboot': { steps: [[0, 'reboot', 'pve1']], endsAt: 2, stoppedUntil: 1.5, mayRevive: true },
 
@@ -160,7 +163,7 @@ export type EventName = keyof typeof EVENTS
 export const EVENT_NAMES = Object.keys(EVENTS) as EventName[]
 
 /** An event, and the minute of its story at which it begins. */
-export type Occurrence = { readonly name: EventName; readonly minute: number }
+export type Occurrence = { readonly name: EventName; readonly minute: number; readonly request?: FailingRequest }
 
 const eventOf = (name: EventName): GuestEvent => EVENTS[name]
 
@@ -215,9 +218,14 @@ export function listGaps(name: EventName): number[] {
   return distinct.toSorted((a, b) => a - b)
 }
 
+function listSteps({ name, request }: Occurrence): readonly Episode[] {
+  if (request === undefined) return eventOf(name).steps
+  return [[0, request.how === 'error' ? 'requests fail' : 'requests time out', request.kind, REQUEST_MINUTES]]
+}
+
 export function toEpisodes(occurrences: readonly Occurrence[]): Episode[] {
-  const episodes = occurrences.flatMap(({ name, minute }) =>
-    eventOf(name).steps.map(([after, ...rest]): Episode => [Number((minute + after).toFixed(3)), ...rest]),
+  const episodes = occurrences.flatMap((each) =>
+    listSteps(each).map(([after, ...rest]): Episode => [Number((each.minute + after).toFixed(3)), ...rest]),
   )
   return episodes.toSorted(([a], [b]) => a - b)
 }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { REQUEST_KINDS } from '../../failing-requests.ts'
 import { drawStory } from '../story.ts'
 import { EVENT_NAMES, isOnlyInHousehold, isPaired, listGaps } from './events.ts'
 import { drawGuestStory, FIRST_GUEST_SEED, FIRST_HOUSEHOLD_SEED, listPairs } from './stories.ts'
@@ -31,6 +32,15 @@ test('every event comes first and second, unless it needs an earlier failure or 
   const listMissing = (position) =>
     COMMON_EVENTS.filter(isPaired).filter((name) => !pairs.some(({ events }) => events[position] === name))
   expect([listMissing(0), listMissing(1)]).toEqual([['acknowledge', 'remedy'], ['console-forgotten']])
+})
+
+test('each kind of request fails in several pairs, both with an error and without a response', () => {
+  const episodes = pairs.flatMap(({ story }) => story.episodes.filter(([, kind]) => kind.startsWith('requests')))
+  const counts = [...Map.groupBy(episodes, ([, kind, subject]) => `${kind} ${subject}`).values()].map(
+    (all) => all.length,
+  )
+  expect(counts).toHaveLength(2 * REQUEST_KINDS.length)
+  expect(Math.min(...counts)).toBeGreaterThan(2)
 })
 
 test('about half of the stories of each subject allow restarts', () => {

@@ -1,4 +1,6 @@
+import { crc32 } from 'node:zlib'
 import { seededRandom } from '../../../../e2e/site/seeded-random.ts'
+import { REQUEST_KINDS } from '../../failing-requests.ts'
 import type { Story } from '../story.ts'
 import { MINI_PC, pickWeighted, type SiteSpec } from '../traits.ts'
 import {
@@ -27,8 +29,25 @@ export const FIRST_GUEST_SEED = 2_000_000_001
 /** From this seed on, that guest is the name server of the house, or a VM with several applications. */
 export const FIRST_HOUSEHOLD_SEED = 2_100_000_001
 
-function buildStory(subject: Subject, restarts: boolean, occurrences: readonly Occurrence[]): GuestStory {
-  const steps = occurrences.map(({ name, minute }, index) => (index === 0 ? name : `@${minute} ${name}`))
+const FAILING_REQUESTS = REQUEST_KINDS.flatMap((kind) => (['error', 'timeout'] as const).map((how) => ({ kind, how })))
+
+function describeOccurrence({ name, minute, request }: Occurrence, index: number): string {
+  const event = request === undefined ? name : `${name}(${request.kind},${request.how})`
+  return index === 0 ? event : `@${minute} ${event}`
+}
+
+/** The rest of a story decides which request fails, so that a new event changes no other story. */
+function chooseRequests(subject: Subject, occurrences: readonly Occurrence[]): Occurrence[] {
+  const plot = `${subject} ${occurrences.map(describeOccurrence)}`
+  return occurrences.map((each, index) => {
+    if (each.name !== 'request-fails') return each
+    return { ...each, request: FAILING_REQUESTS[crc32(`${index} ${plot}`) % FAILING_REQUESTS.length] }
+  })
+}
+
+function buildStory(subject: Subject, restarts: boolean, plain: readonly Occurrence[]): GuestStory {
+  const occurrences = chooseRequests(subject, plain)
+  const steps = occurrences.map(describeOccurrence)
   return {
     name: `${subject}${restarts ? '+restarts' : ''}: ${steps.join(' ')}`,
     events: occurrences.map(({ name }) => name),
