@@ -24,11 +24,11 @@ export function installApplication(world: WorldSpec, { application }: SiteSpec):
 export const hasDeadApplication = (guest: Guest) =>
   guest.applications.some((application) => findOwnFailure(guest, application) !== undefined)
 
-/** Lists the guests whose application is in the configuration, and says whether each may be restarted. */
-export function listRingingApplications({ application, subject, restarts }: SiteSpec) {
+/** Lists the guests whose application rings, and says whether the configuration allows the restart of each. */
+export function listRingingApplications({ application, subject, restarts, onPage }: SiteSpec) {
   if (subject === undefined) return application?.restart === undefined ? [] : [application]
   const neighbour = { guest: NEIGHBOUR, restart: false }
-  return subject === 'bare-vm' ? [neighbour] : [{ guest: SUBJECT, restart: restarts === true }, neighbour]
+  return subject === 'bare-vm' ? [neighbour] : [{ guest: SUBJECT, restart: restarts === true && !onPage }, neighbour]
 }
 
 export const hasRingingApplication = (spec: SiteSpec, { name }: Pick<Guest, 'name'>) =>

@@ -6,7 +6,7 @@ import { LAB_API_TOKEN } from '../../../../src/lab/servers/pve/options.ts'
 import { type Home, macOf } from '../layout.ts'
 import { APPLICATION, listRingingApplications } from './applications.ts'
 import { quietHoursOf } from './quiet-hours.ts'
-import { GATE_TIMEOUT_MINUTES, hasResets, listStoragesOnMains, type SiteSpec } from './traits.ts'
+import { GATE_TIMEOUT_MINUTES, hasResets, listStoragesOnMains, type SiteSpec, SUBJECT } from './traits.ts'
 
 /** `compare` also plays releases from before the buttons. */
 const HAS_BUTTONS = existsSync(new URL('../../../../src/ports/buttons.ts', import.meta.url))
@@ -43,6 +43,7 @@ export function configurationOf(spec: SiteSpec, inventory: Inventory, home: Home
   if (spec.ring === 'critical') draft.set(['alerts', 'ring'], 'critical')
   if (spec.quietMinutes !== undefined) draft.set(['alerts', 'quietHours'], quietHoursOf(spec.quietMinutes))
   for (const { guest, restart } of listRingingApplications(spec)) {
+    if (spec.onPage && guest === SUBJECT) continue
     const vmid = inventory.guests.find(({ name }) => name === guest)?.vmid
     draft.append(['applications', 'guests'], { vmid, restart, checks: [{ port: APPLICATION.port }] })
   }

@@ -26,6 +26,8 @@ export type GuestHistory = {
   readonly furtherDeaths?: readonly FurtherDeath[]
   readonly consoles: readonly Period[]
   readonly mutes: readonly Period[]
+  /** The times in which a choice on the page has held back the ring of its application, or its restart. */
+  readonly choices?: readonly Period[]
   /** The guest's own backups. */
   readonly backups: readonly Period[]
   /** Each lasts until the guest works again. */
@@ -39,6 +41,8 @@ export type GuestOutage = Period & { readonly phases: readonly Phase[]; readonly
 export const SEEN_WORKING_MS = 2 * MINUTE_MS
 
 const DOWN_AFTER_MS = 6 * MINUTE_MS
+
+export const listWaivers = ({ mutes, choices = [] }: GuestHistory) => [...mutes, ...choices]
 
 export const contains = ({ fromMs, toMs }: Period, atMs: number) => fromMs <= atMs && atMs <= toMs
 export const lengthOf = ({ fromMs, toMs }: Period) => toMs - fromMs

@@ -25,6 +25,7 @@ type Entry = {
   readonly phases: Open<Phase>[]
   readonly starts: Start[]
   readonly mutes: Period[]
+  readonly choices: Period[]
   readonly backups: Open<Period>[]
   readonly acknowledgements: Open<Period>[]
   /** When the guest's process was last seen to have started. */
@@ -65,6 +66,10 @@ export class GuestLog {
   noteMute(guest: Guest, forMs: number): void {
     const { nowMs } = this.#site.time
     this.#entryOf(guest).mutes.push({ fromMs: nowMs, toMs: nowMs + forMs })
+  }
+
+  noteChoice(guest: Guest, period: Period): void {
+    this.#entryOf(guest).choices.push(period)
   }
 
   /** Follows a request of the watchdog. */
@@ -134,10 +139,10 @@ export class GuestLog {
   }
 
   historyOf(guest: Guest): GuestHistory {
-    const { phases, starts, furtherDeaths, mutes, backups, acknowledgements } = this.#entryOf(guest)
+    const { phases, starts, furtherDeaths, mutes, choices, backups, acknowledgements } = this.#entryOf(guest)
     const consoles = this.#listConsoles(guest)
     const { name, vmid } = guest
-    return { name, vmid, phases, starts, furtherDeaths, mutes, backups, acknowledgements, consoles }
+    return { name, vmid, phases, starts, furtherDeaths, mutes, choices, backups, acknowledgements, consoles }
   }
 
   #listConsoles(guest: Guest): Period[] {
@@ -151,7 +156,7 @@ export class GuestLog {
 
   #entryOf(guest: Guest): Entry {
     const entry = this.#entries.get(guest) ?? {
-      ...{ phases: [], starts: [], mutes: [], backups: [], acknowledgements: [] },
+      ...{ phases: [], starts: [], mutes: [], choices: [], backups: [], acknowledgements: [] },
       ...{ furtherDeaths: [], dead: [] },
       startedMs: guest.sinceMs,
       isOwnersStartExpected: false,

@@ -20,26 +20,29 @@ const SUBJECTS = {
   },
 } as const
 
-/** Gives a single node the subject of its stories, a container with an application beside it, and a NAS for backups. */
+/** Gives the first node the subject of its stories, a container with an application beside it, and a NAS for backups. */
 export function furnishMiniPc(
   world: WorldSpec,
-  { subject = 'vm' }: SiteSpec,
+  { subject = 'vm', ha }: SiteSpec,
   providers: readonly GuestSpec[],
   nas: HostSpec,
 ): WorldSpec {
+  const managed = ha === 'yes' && { ha: 'started' as const, storage: 'shared' }
   const guests: GuestSpec[] = [
-    { ...USUAL, vmid: 130, name: SUBJECT, addresses: [SUBJECT_ADDRESS], ...SUBJECTS[subject] },
+    { ...USUAL, ...managed, vmid: 130, name: SUBJECT, addresses: [SUBJECT_ADDRESS], ...SUBJECTS[subject] },
     { ...USUAL, vmid: 131, name: NEIGHBOUR, addresses: ['192.0.2.131'], type: 'lxc' },
     ...providers,
   ]
-  const storages = [
-    { name: 'local' },
-    { name: BACKUP_STORAGE, type: 'nfs', content: 'backup', shared: true, serverHost: nas.name },
-  ]
+  const backups = { name: BACKUP_STORAGE, type: 'nfs', content: 'backup', shared: true, serverHost: nas.name }
   const backupJobs = [{ id: 'nightly', schedule: '02:00', storage: BACKUP_STORAGE }]
   return {
     ...world,
     hosts: [...world.hosts, nas],
-    clusters: world.clusters?.map((cluster) => ({ ...cluster, guests, storages, backupJobs })),
+    clusters: world.clusters?.map((cluster) => ({
+      ...cluster,
+      guests,
+      storages: [...(cluster.storages ?? []), backups],
+      backupJobs,
+    })),
   }
 }

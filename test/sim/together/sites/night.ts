@@ -16,6 +16,7 @@ import { type Outage, OutageLog } from './outages.ts'
 import { findOutcome, type Outcome } from './outcome.ts'
 import { connectChannels, replaceMachine } from './outside.ts'
 import { Owner } from './owner.ts'
+import { PageChoices } from './page-choices.ts'
 import type { GuestRecord } from './promises/record.ts'
 import type { Story } from './story.ts'
 import { GATE_TIMEOUT_MINUTES, listStoragesOnMains, type SiteSpec, SUBJECT } from './traits.ts'
@@ -108,6 +109,7 @@ export async function playStory(
     if (spec.timer !== undefined) void owner.fitTimers(spec.timer === 'fragile')
     await site.pass(DUSK_MS)
     if (spec.subject === 'pihole') letDnsRing(site, SUBJECT)
+    if (spec.onPage) new PageChoices(site, chronicle).setUp(spec)
     const warnings = [...owner.readWarnings(), ...audience.on('slack').map(({ text }) => text)]
     chronicle.isPredictedToStayOff = owner.isWarnedOfStayingOff()
 

@@ -11,6 +11,7 @@ import { APPLICATION_ALERTS } from './applications.ts'
 import type { Cause, Chronicle } from './chronicle.ts'
 import type { Episode } from './episodes.ts'
 import { GuestOwner } from './guest-owner.ts'
+import { PageChoices } from './page-choices.ts'
 import { word } from './wording.ts'
 
 /** The owner gives a drain this long before the reboot. */
@@ -26,6 +27,7 @@ export class Owner {
   readonly #site: Site
   readonly #chronicle: Chronicle
   readonly #guests: GuestOwner
+  readonly #page: PageChoices
   readonly #phone: Phone | undefined
 
   constructor(site: Site, chronicle: Chronicle, phone?: Phone) {
@@ -33,6 +35,7 @@ export class Owner {
     this.#site = site
     this.#chronicle = chronicle
     this.#guests = new GuestOwner(site, chronicle)
+    this.#page = new PageChoices(site, chronicle)
   }
 
   /** Reads `config check`, and "Not protected yet" in `status`. */
@@ -77,7 +80,7 @@ export class Owner {
 
   /** Resolves when the episode is over, to whether it had an effect. */
   async play(episode: Episode): Promise<boolean> {
-    const guestEpisode = this.#guests.play(episode)
+    const guestEpisode = this.#guests.play(episode) ?? this.#page.play(episode)
     if (guestEpisode !== undefined) return guestEpisode
     const [, kind, host = '', minutes = 0] = episode
     const site = this.#site

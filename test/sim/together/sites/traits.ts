@@ -106,6 +106,8 @@ export type SiteSpec = Partial<Traits> & {
   readonly subject?: 'vm' | 'bare-vm' | 'container' | 'pihole' | 'docker-vm'
   /** Allows the watchdog to restart that guest for its application, or to reset the VM that has none. */
   readonly restarts?: true
+  /** The configuration does not list that guest. Its owner lets it ring on the page, and allows restarts there. */
+  readonly onPage?: true
   /** Gives this VM a guest agent. */
   readonly agent?: string
   /** Quiet hours last this long from the start of the simulation. */
@@ -205,7 +207,8 @@ export function normalize(spec: SiteSpec): SiteSpec {
     ...(spec.gauge && upses !== 'none' && { gauge: spec.gauge }),
     ...(spec.ring && { ring: spec.ring }),
     ...(spec.application && { application: spec.application }),
-    ...(spec.subject && { ...MINI_PC, subject: spec.subject }),
+    ...(spec.subject && { ...MINI_PC, nodes, subject: spec.subject }),
+    ...(spec.subject && spec.onPage && { onPage: spec.onPage }),
     ...(spec.subject && spec.restarts && { restarts: spec.restarts }),
     ...(spec.agent && { agent: spec.agent }),
     ...(spec.quietMinutes && { quietMinutes: spec.quietMinutes }),

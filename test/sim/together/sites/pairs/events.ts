@@ -17,6 +17,8 @@ export type GuestEvent = {
   readonly lockedUntil?: number
   /** The node runs no other backup until then. */
   readonly backupUntil?: number
+  /** A choice on the page holds until then. */
+  readonly choiceUntil?: number
   /** Whether it can bring back a subject that an earlier event has left down. */
   readonly mayRevive?: true
   readonly needs?: readonly Need[]
@@ -32,6 +34,10 @@ export type Need =
   | 'several applications'
   | 'name server'
   | 'no name server'
+  | 'page'
+  | 'restarts'
+  | 'ups'
+  | 'no choice'
   | 'running'
   | 'serving'
   | 'live application'
@@ -51,6 +57,13 @@ const LIVE: readonly Need[] = ['application', 'serving', 'live application']
 const THREE_FAILURES = [0, 14, 28].map((minute) => at(minute, 'application is away', 8))
 const CRASH = { stoppedUntil: 6, needs: ['running'] } as const
 const STOP = { needs: ['running', 'unlocked'] } as const
+const CHOICE = {
+  endsAt: 15,
+  choiceUntil: 15,
+  needs: ['page', 'no choice'],
+  isHarmless: true,
+  isUnpaired: true,
+} as const
 const NEIGHBOUR_AWAY: Episode = [0.1, 'application is away', NEIGHBOUR, 15]
 
 /** The position of an event decides which of its stories allow restarts, so add a new one at the end. */
@@ -157,6 +170,10 @@ export const EVENTS = {
     mayRevive: true,
     isUnpaired: true,
   },
+  'only-warn': { ...CHOICE, steps: [at(0, 'only warn chosen', 15)] },
+  unwatched: { ...CHOICE, steps: [at(0, 'watching stopped', 15)] },
+  'no-restarts': { ...CHOICE, steps: [at(0, 'restarts forbidden', 15)], needs: [...CHOICE.needs, 'restarts'] },
+  'mains-dip': { steps: [[0, 'blackout', '', 1]], endsAt: 1, needs: ['ups'], isHarmless: true, isUnpaired: true },
 } as const satisfies Record<string, GuestEvent>
 
 export type EventName = keyof typeof EVENTS
@@ -169,7 +186,7 @@ const eventOf = (name: EventName): GuestEvent => EVENTS[name]
 
 /** Reports whether an event can follow the earlier ones, if the watchdog does its part. */
 export function isPossible(
-  { subject }: SiteSpec,
+  { subject, onPage, restarts, upses }: SiteSpec,
   earlier: readonly Occurrence[],
   { name, minute }: Occurrence,
 ): boolean {
@@ -188,6 +205,10 @@ export function isPossible(
     'several applications': subject === 'pihole' || subject === 'docker-vm',
     'name server': subject === 'pihole',
     'no name server': subject !== 'pihole',
+    page: onPage === true,
+    restarts: restarts === true,
+    ups: upses !== undefined,
+    'no choice': !lasts(({ choiceUntil }) => choiceUntil),
     running: isRunning,
     serving: isRunning && !lasts(({ downUntil }) => downUntil, sinceRevival),
     'live application': !lasts(({ deadUntil }) => deadUntil),
@@ -204,6 +225,10 @@ const canFailSubject = ({ steps, isHarmless }: GuestEvent) =>
 
 export const isOnlyInHousehold = (name: EventName) =>
   eventOf(name).needs?.some((need) => need === 'several applications' || need === 'name server') === true
+
+/** Reports whether only some sites have an event. */
+export const isSpecial = (name: EventName) =>
+  isOnlyInHousehold(name) || eventOf(name).needs?.some((need) => need === 'page' || need === 'ups') === true
 
 export const isHarmless = (name: EventName) => eventOf(name).isHarmless === true
 

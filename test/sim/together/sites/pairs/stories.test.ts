@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { REQUEST_KINDS } from '../../failing-requests.ts'
 import { drawStory } from '../story.ts'
+import { normalize, traitsOf } from '../traits.ts'
 import { EVENT_NAMES, isOnlyInHousehold, isPaired, listGaps } from './events.ts'
 import { drawGuestStory, FIRST_GUEST_SEED, FIRST_HOUSEHOLD_SEED, listPairs } from './stories.ts'
 
@@ -53,6 +54,13 @@ test('the seeds of the longer stories draw three to six events, and all kinds of
   expect(new Set(stories.map(({ events }) => events.length))).toEqual(new Set([3, 4, 5, 6]))
   expect(new Set(stories.flatMap(({ events }) => events))).toEqual(new Set(COMMON_EVENTS))
   expect(drawStory(FIRST_GUEST_SEED)).toEqual(stories[0].story)
+})
+
+test('the longer stories have clusters of two and three nodes, each with HA or a UPS', () => {
+  const sites = Array.from({ length: 300 }, (_, index) => drawGuestStory(FIRST_GUEST_SEED + index).story.site)
+  const kinds = sites.map(({ nodes, ha, upses }) => `${nodes}${ha ? ' ha' : ''}${upses ? ' ups' : ''}`)
+  expect(new Set(kinds)).toEqual(new Set(['1', '2 ha', '2 ups', '3 ha', '3 ups']))
+  for (const site of sites) expect(traitsOf(normalize(site))).toEqual(traitsOf(site))
 })
 
 test('the stories of a household have both of its guests, and the failures that only these have', () => {

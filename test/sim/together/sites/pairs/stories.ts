@@ -7,9 +7,9 @@ import {
   EVENT_NAMES,
   type EventName,
   isHarmless,
-  isOnlyInHousehold,
   isPaired,
   isPossible,
+  isSpecial,
   listGaps,
   type Occurrence,
   toEpisodes,
@@ -21,8 +21,22 @@ export type GuestStory = { readonly name: string; readonly events: readonly Even
 type Subject = NonNullable<SiteSpec['subject']>
 const SUBJECT_WEIGHTS = { vm: 2, 'bare-vm': 1, container: 1 }
 const HOUSEHOLD_WEIGHTS = { pihole: 3, 'docker-vm': 2 }
-/** The failures that only these guests have would otherwise be rare among so many events. */
-const HOUSEHOLD_EVENT_CHANCE = 0.35
+/** The events that only some sites have would otherwise be rare among so many others. */
+const SPECIAL_EVENT_CHANCE = 0.35
+const ON_PAGE_CHANCE = 0.25
+
+/** The watchdog runs on the second node of a cluster, so it sees the reboot of the subject's node. */
+const ELSEWHERE = { on: { watchdog: 'pve2' } }
+const CLUSTERS = {
+  'two-nodes-ups': { ...ELSEWHERE, nodes: '2', upses: 'one' },
+  'two-nodes-ha': { ...ELSEWHERE, nodes: '2', ha: 'yes', storage: 'nas', qdevice: 'outside' },
+  'three-nodes-ups': { ...ELSEWHERE, nodes: '3', upses: 'one' },
+  'three-nodes-ha': { ...ELSEWHERE, nodes: '3', ha: 'yes', storage: 'nas' },
+} as const satisfies Record<string, SiteSpec>
+const CLUSTER_CHANCE = 0.2
+
+/** How the site of a longer story differs from a mini PC whose configuration lists the subject. */
+type Variant = { readonly cluster?: keyof typeof CLUSTERS; readonly onPage?: boolean }
 
 /** From this seed on, each draws a longer story about one guest. The weekly random nights stay below it. */
 export const FIRST_GUEST_SEED = 2_000_000_001
@@ -45,13 +59,29 @@ function chooseRequests(subject: Subject, occurrences: readonly Occurrence[]): O
   })
 }
 
-function buildStory(subject: Subject, restarts: boolean, plain: readonly Occurrence[]): GuestStory {
+function buildSite(subject: Subject, restarts: boolean, { cluster, onPage }: Variant): SiteSpec {
+  return {
+    ...MINI_PC,
+    ...(cluster && CLUSTERS[cluster]),
+    subject,
+    ...(restarts && { restarts }),
+    ...(onPage && { onPage }),
+  }
+}
+
+function buildStory(
+  subject: Subject,
+  restarts: boolean,
+  plain: readonly Occurrence[],
+  variant: Variant = {},
+): GuestStory {
+  const traits = [subject, restarts && 'restarts', variant.onPage && 'page', variant.cluster].filter(Boolean)
   const occurrences = chooseRequests(subject, plain)
   const steps = occurrences.map(describeOccurrence)
   return {
-    name: `${subject}${restarts ? '+restarts' : ''}: ${steps.join(' ')}`,
+    name: `${traits.join('+')}: ${steps.join(' ')}`,
     events: occurrences.map(({ name }) => name),
-    story: { site: { ...MINI_PC, subject, ...(restarts && { restarts }) }, episodes: toEpisodes(occurrences) },
+    story: { site: buildSite(subject, restarts, variant), episodes: toEpisodes(occurrences) },
   }
 }
 
@@ -111,17 +141,23 @@ export function drawGuestStory(seed: number): GuestStory {
   const isHousehold = seed >= FIRST_HOUSEHOLD_SEED
   const subject = isHousehold ? pickWeighted(random, HOUSEHOLD_WEIGHTS) : pickWeighted(random, SUBJECT_WEIGHTS)
   const restarts = random() < 0.5
+  const variant = {
+    onPage: random() < ON_PAGE_CHANCE && (subject === 'vm' || subject === 'container'),
+    cluster: random() < CLUSTER_CHANCE ? pick(Object.keys(CLUSTERS) as (keyof typeof CLUSTERS)[]) : undefined,
+  }
+  const site = buildSite(subject, restarts, variant)
   const count = pick([3, 4, 5, 6])
   const occurrences: Occurrence[] = []
   let minute = 0
   while (occurrences.length < count) {
-    const possible = EVENT_NAMES.filter((name) => isPossible({ subject }, occurrences, { name, minute }))
+    const possible = EVENT_NAMES.filter((name) => isPossible(site, occurrences, { name, minute }))
     const needsHarm = occurrences.length === count - 1 && occurrences.every(({ name }) => isHarmless(name))
-    const special = isHousehold && random() < HOUSEHOLD_EVENT_CHANCE ? possible.filter(isOnlyInHousehold) : []
-    const name = pick(special.length > 0 ? special : possible.filter((each) => !needsHarm || !isHarmless(each)))
+    const allowed = possible.filter((each) => !needsHarm || !isHarmless(each))
+    const special = random() < SPECIAL_EVENT_CHANCE ? allowed.filter(isSpecial) : []
+    const name = pick(special.length > 0 ? special : allowed)
     occurrences.push({ name, minute })
     // The jitter keeps the events off the grid of every poll.
     minute = Number((minute + pick(listGaps(name)) + random() * 0.4).toFixed(2))
   }
-  return buildStory(subject, restarts, occurrences)
+  return buildStory(subject, restarts, occurrences, variant)
 }

@@ -73,7 +73,9 @@ function listFalseAllClears({ record, notes, guest }: Reader): Breach[] {
     const { atMs, title } = note
     const { thing = 'guest', says } = readNote(note, guest) ?? {}
     const breach = { subject: guest.name, atMs }
-    if (says === 'gone') return { ...breach, kind: 'called removed', sentence: `"${title}", but it is still watched` }
+    const isChosen = guest.choices?.some(({ fromMs, toMs }) => atMs >= fromMs && atMs <= toMs + LAG_MS)
+    if (says === 'gone' && !isChosen)
+      return { ...breach, kind: 'called removed', sentence: `"${title}", but it is still watched` }
     // A post that could not leave earlier is judged as of then.
     const pause = record.pauses.find(({ toMs }) => toMs <= atMs && atMs - toMs < LAG_MS)
     const lately = { fromMs: (pause?.fromMs ?? atMs) - LAG_MS, toMs: atMs }

@@ -10,6 +10,7 @@ import {
   listConsoleTimes,
   listFailures,
   listOutages,
+  listWaivers,
   overlapsAny,
   SEEN_WORKING_MS,
 } from '../guest-history.ts'
@@ -129,7 +130,7 @@ function isBeingRepaired(scene: Scene): boolean {
 function wasRepairHeld({ record, guest, ring }: Scene, { fromMs, phases }: GuestOutage): boolean {
   if (!phases.some(({ condition }) => condition === 'application down' || condition === 'hung')) return false
   const otherOutages = record.guests.filter((other) => other !== guest).flatMap(listOutages)
-  const holds = [...guest.consoles, ...guest.mutes, ...record.backupJobs, ...otherOutages]
+  const holds = [...guest.consoles, ...listWaivers(guest), ...record.backupJobs, ...otherOutages]
   return overlapsAny(holds, { fromMs, toMs: ring.atMs })
 }
 
@@ -147,8 +148,8 @@ function hasRungEnough(scene: Scene): boolean {
   const lacksGround = rings.map(({ atMs, title }, index) => {
     const last = rings[index - 1]
     if (last === undefined || atMs - last.atMs >= REMINDER_MS) return false
-    // The manual reports whatever still fires at the end of a mute.
-    if (guest.mutes.some(({ toMs }) => toMs > last.atMs && toMs <= atMs)) return false
+    // The manual reports whatever still fires at the end of a mute, or of a choice such as "Only warn".
+    if (listWaivers(guest).some(({ toMs }) => toMs > last.atMs && toMs <= atMs)) return false
     // A ring about something else may have left just after the further failure.
     const sinceMs = last.title === title ? last.atMs : last.atMs - IN_FLIGHT_MS
     return !furtherFailures.some(({ fromMs }) => fromMs > sinceMs && fromMs <= atMs)

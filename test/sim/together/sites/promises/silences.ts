@@ -8,6 +8,7 @@ import {
   listConsoleTimes,
   listFailures,
   listOutages,
+  listWaivers,
   overlapsAny,
   type Period,
   type Phase,
@@ -37,7 +38,7 @@ export const listSilences = (reader: Reader): Breach[] => [
 
 /** Reports whether the owner's word, a backup or an absent watchdog could explain a silence in this time. */
 function isExcused({ record, guest }: Reader, period: Period): boolean {
-  const excuses = [...guest.mutes, ...guest.backups, ...guest.acknowledgements, ...record.pauses]
+  const excuses = [...listWaivers(guest), ...guest.backups, ...guest.acknowledgements, ...record.pauses]
   return period.toMs > record.endMs || overlapsAny(excuses, period)
 }
 
