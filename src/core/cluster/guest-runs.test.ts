@@ -148,10 +148,13 @@ test.each([
   ['on another node', { node: 'pve2' }, true],
   ['after a power failure that its node has outlasted', { stop: { cause: 'power-failure', atS: NOW_S - 300 } }, true],
   ['after a kill', { stop: { cause: 'oom', atS: NOW_S - 300 } }, false],
-])('the record says whether a guest that runs again %s has returned with its node or the power', (_, history, hasReturned) => {
-  const before = { 'qemu/100': { node: 'pve1', seenS: NOW_S - 900, stoppedMs: ago(300).wallMs, ...history } }
-  const spec = { guests: [guest(100, 'pve1')] }
-  const first = update(before, modelAt(0, spec))
-  expect(first['qemu/100'].returnedS !== undefined).toBe(hasReturned)
-  expect(update(first, modelAt(0, spec))).toBe(first)
-})
+])(
+  'the record says whether a guest that runs again %s has returned with its node or the power',
+  (_, history, hasReturned) => {
+    const before = { 'qemu/100': { node: 'pve1', seenS: NOW_S - 900, stoppedMs: ago(300).wallMs, ...history } }
+    const spec = { guests: [guest(100, 'pve1')] }
+    const first = update(before, modelAt(0, spec))
+    expect(first['qemu/100'].returnedS !== undefined).toBe(hasReturned)
+    expect(update(first, modelAt(0, spec))).toBe(first)
+  },
+)

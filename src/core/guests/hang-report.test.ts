@@ -12,7 +12,7 @@ test.each([
   const unresponsiveSince = addMs(NOW, -minutes * MINUTE_MS)
   const monitor = { observations: { sample: { state: 'unresponsive' }, sampledAt: NOW, unresponsiveSince } }
   const applications = {
-    policy: { checks: [{ id: '80', choice: 'ring' }] },
+    policy: { checks: [{ id: '80', path: '/', choice: 'ring' }] },
     record: EMPTY_APPLICATION_RECORD,
     observations: { checkedAt: addMs(NOW, -30_000), health: { 80: { reply: { outcome } } } },
     uptimeMs: HOUR_MS,

@@ -41,7 +41,7 @@ test.each([
   ['before the failure', [], 40_000, 20_000],
 ])('a reply from %s shows the signs of life %j', (_, signs, uptimeMs, waitedMs) => {
   const watched = {
-    policy: { checks: [{ id: '80', choice: 'ring' }] },
+    policy: { checks: [{ id: '80', path: '/', choice: 'ring' }] },
     record: EMPTY_APPLICATION_RECORD,
     observations: { checkedAt: addMs(NOW, -30_000), health: { 80: { reply: { outcome: 'answered' } } } },
     uptimeMs,
