@@ -13,7 +13,7 @@ export type VmOrContainer = Vm & { readonly type: 'qemu' | 'lxc' }
  * - `agent-missing`: the VM is configured without a guest agent.
  */
 export type VmFailure = ApiFailure | 'agent-no-reply' | 'agent-error' | 'agent-missing'
-export type VmOutcome<T = unknown> = Result<{ value: T }, CodedFailure<VmFailure>>
+export type VmOutcome<T = unknown> = Result<{ value: T }, CodedFailure<VmFailure> & { readonly isGuestSilent?: true }>
 
 /**
  * Reads the state of one cluster's VMs and queries their guest agents. No method throws, and a request that may have

@@ -1,4 +1,4 @@
-import type { ApiFailure, ApiService } from '../../../core/cluster/types.ts'
+import type { ApiFailure } from '../../../core/cluster/types.ts'
 import { formatDurationText } from '../../../core/format.ts'
 import { isRecord, parseJson } from '../../../core/json.ts'
 import type { Failure, Result } from '../../../core/result.ts'
@@ -9,7 +9,7 @@ import type { ApiCallStats } from '../../../ports/cluster.ts'
 import type { ProxmoxAuth, ProxmoxEndpoint } from '../settings.ts'
 import { type Authenticator, type AuthFailure, TicketSession, TokenAuthenticator } from './auth.ts'
 import { Connection, type RawResponse } from './connection.ts'
-import { classifyErrorResponse, sanitizeText } from './errors.ts'
+import { classifyErrorResponse, type FailureSigns, sanitizeText } from './errors.ts'
 import { type ApiRequest, encodeRequest, formatApiRequest } from './request.ts'
 import { Semaphore } from './semaphore.ts'
 
@@ -35,13 +35,14 @@ export type ApiResponse = {
 }
 export type TextResponse = Omit<ApiResponse, 'data'> & { readonly text: string; readonly droppedBytes: number }
 
-export type CallFailure = Failure<{
-  code: ApiFailure
-  at: Instant
-  /** Whether a write may have taken effect despite the failure. */
-  mayHaveArrived: boolean
-  deadService?: ApiService
-}>
+export type CallFailure = Failure<
+  {
+    code: ApiFailure
+    at: Instant
+    /** Whether a write may have taken effect despite the failure. */
+    mayHaveArrived: boolean
+  } & FailureSigns
+>
 export type CallOutcome<T> = Result<{ value: T }, CallFailure>
 
 export type EndpointDeps = {
@@ -165,8 +166,7 @@ export class Endpoint {
     for (let attempt = 1; ; attempt += 1) {
       const authResult = await this.#authenticator.headers(request.method, login)
       if (deadline.signal.aborted) return this.#ended(request, deadline, false)
-      if (!authResult.ok)
-        return this.#callFailure(request, authResult.code, authResult.sentence, false, authResult.deadService)
+      if (!authResult.ok) return this.#callFailure(request, authResult.code, authResult.sentence, false, authResult)
       const limit = { maxBytes: options.maxBytes ?? MAX_RESPONSE_BYTES, onOverflow }
       const sentAt = this.#deps.clock.now()
       const response = await this.#exchange(request, authResult.headers, limit, deadline)
@@ -179,13 +179,7 @@ export class Endpoint {
       this.#stats.recordCall(options.section, at.monoMs - sentAt.monoMs, response.ok ? response.wireBytes : 0, code)
       if (!response.ok) {
         if (deadline.signal.aborted) return this.#ended(request, deadline, response.mayHaveArrived)
-        return this.#callFailure(
-          request,
-          response.code,
-          response.sentence,
-          response.mayHaveArrived,
-          response.deadService,
-        )
+        return this.#callFailure(request, response.code, response.sentence, response.mayHaveArrived, response)
       }
       if (apiError === undefined) return { ok: true, value: withTimestamps(response, sentAt, at) }
       // After a 401 response, log in again and retry once. The ticket may have expired, or the cluster may have rotated
@@ -201,7 +195,7 @@ export class Endpoint {
         apiError.code,
         apiError.sentence,
         mayHaveTakenEffect(response.status, apiError.code),
-        apiError.deadService,
+        apiError,
       )
     }
   }
@@ -262,7 +256,7 @@ export class Endpoint {
     code: ApiFailure,
     sentence: string,
     mayHaveArrived: boolean,
-    deadService?: ApiService,
+    { deadService, isGuestSilent }: FailureSigns = {},
   ): CallFailure {
     const endpointLabel = this.#node === undefined ? this.name : `${this.#node} (${this.name})`
     return {
@@ -272,6 +266,7 @@ export class Endpoint {
       at: this.#deps.clock.now(),
       mayHaveArrived,
       ...(deadService && { deadService }),
+      ...(isGuestSilent && { isGuestSilent }),
     }
   }
 }

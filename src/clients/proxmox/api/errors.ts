@@ -3,8 +3,11 @@ import type { ApiFailure, ApiService } from '../../../core/cluster/types.ts'
 import { parseJsonObject } from '../../../core/json.ts'
 import type { RawResponse } from './connection.ts'
 
+/** A failure can show that a service is dead. Status 500 is also how Proxmox says that a guest or its agent is silent. */
+export type FailureSigns = { readonly deadService?: ApiService; readonly isGuestSilent?: true }
+
 /** An error response from the API. Callers prefix its message with the endpoint's name. */
-export type ErrorResponse = { readonly code: ApiFailure; readonly sentence: string; readonly deadService?: ApiService }
+export type ErrorResponse = { readonly code: ApiFailure; readonly sentence: string } & FailureSigns
 
 const MAX_MESSAGE_LENGTH = 300
 
@@ -70,13 +73,15 @@ function classifyServerError(status: number, detail: string, method: 'GET' | 'PO
     return errorResponse('not-found', 'cannot find the node or guest', detail)
   }
   const error = errorResponse('server-error', `returned status ${status}`, detail)
+  if (/not running|Agent error|No QEMU guest agent|(?:qmp|qga) command/.test(detail))
+    return { ...error, isGuestSilent: true }
   // Every request begins by loading the access control list from pmxcfs (`init_request` in PVE/RPCEnvironment.pm).
   return /Unable to load access control list/.test(detail) ? { ...error, deadService: 'pve-cluster' } : error
 }
 
-/** Reports whether a request about a guest has failed by itself. Status 500 is also how Proxmox says that a guest is silent. */
-export function isFailureOfRequest({ code, sentence }: { readonly code: string; readonly sentence: string }): boolean {
-  return isPassingFailure(code) && !/not running|Agent error|No QEMU guest agent|(?:qmp|qga) command/.test(sentence)
+/** Reports whether a request about a guest has failed by itself, and so says nothing about that guest. */
+export function isFailureOfRequest({ code, isGuestSilent }: { readonly code: string } & FailureSigns): boolean {
+  return isPassingFailure(code) && !isGuestSilent
 }
 
 function errorResponse(code: ApiFailure, sentence: string, detail: string): ErrorResponse {
