@@ -1,4 +1,7 @@
 import { expect, test, vi } from 'vitest'
+import { getDependencies } from '../../src/core/dependencies/queries.ts'
+import { recordUnresponsiveVmReplies } from '../../src/core/guests/activity.ts'
+import { checkStorageForStop } from '../../src/core/guests/frozen-process.ts'
 import { failure } from '../../src/core/result.ts'
 import { writeAllowed } from '../../src/core/support/field-rules.ts'
 import { replayDecision } from '../../src/core/support/replay.ts'
@@ -160,6 +163,26 @@ test.for(['hasPendingChanges', 'ping'] as const)(
     expect(actions(site)).toEqual(['stop'])
   },
 )
+
+test('the answer of an application ends the silence of a VM whose process does not respond', async () => {
+  const site = await openFrozenSite()
+  await site.pass(1)
+  const before = site.guestStates().getState(WEB)
+  const probes = { responded: [], unresponsive: [] }
+  const replies = { hasAgentAnswered: false, isAgentUnknown: false, probes, hasApplicationAnswered: true }
+  const after = recordUnresponsiveVmReplies(before, replies, site.core.now)
+  expect([before, after].map(({ observations }) => observations.silentSince)).toEqual([expect.anything(), undefined])
+})
+
+test('a frozen process is not stopped while a share that it uses is missing', async () => {
+  const site = await openFrozenSite()
+  const model = site.parts.model()
+  const share = { ...model.storages[0], storage: 'media', active: false }
+  const guest = { ...findWeb(site), onboot: true, hostPaths: ['/mnt/pve/media/films'] }
+  const readiness = { runs: {}, nodeRuns: {}, dependencies: getDependencies(site.core.state) }
+  const context = { guest, model: { ...model, storages: [share] }, state: site.core.state, readiness }
+  expect(checkStorageForStop(context)?.sentence).toContain('media is not active')
+})
 
 test('a frozen process is not stopped if a change becomes pending just before the final check', async () => {
   const site = await openFrozenSite()

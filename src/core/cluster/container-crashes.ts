@@ -25,6 +25,7 @@ export function isContainerCrash(
   const isNew = known?.atS !== atS
   const isCandidate = isNew ? guest.isApplication && guest.lock === undefined : known?.cause === 'crash'
   if (!isCandidate || seenS === undefined || node !== guest.node || mayBePersonsWork(guest, atS, evidence)) return false
+  if (isSilenced(guest) || evidence.isMuted?.(guest.id)) return false
   // The applications are not known yet just after a start of the watchdog.
   const mayRestart = evidence.applications?.describe(guest).mayRestart
   return isNew ? mayRestart === true && wasExpectedToAnswer(guest, evidence) : mayRestart !== false
@@ -41,9 +42,9 @@ function mayBePersonsWork({ vmid }: GuestModel, atS: number, { tasks }: StopEvid
 
 /** As for a restart, an application has answered in the last run, and none was upgrading or may be off. */
 function wasExpectedToAnswer(guest: GuestModel, evidence: StopEvidence): boolean {
-  const { state, model, tasks, applications, isMuted } = evidence
+  const { state, model, tasks, applications } = evidence
   const run = state.guestApplications[`${model.cluster}/${guest.id}`]?.run
-  if (run === undefined || run.unavailableIds.length > 0 || isSilenced(guest) || isMuted?.(guest.id)) return false
+  if (run === undefined || run.unavailableIds.length > 0) return false
   // A run that ends before its first probe leaves the record of the one before it.
   const wasStartedSince = tasks
     .filter((task) => isStartTask(task) && isTaskForGuest(task, guest.vmid))

@@ -1,7 +1,7 @@
 import { findLoss, forgetGuest, type GuestRuns, isUnexplained, updateGuestRuns } from '../../core/cluster/guest-runs.ts'
 import type { GuestStop, StopEvidence } from '../../core/cluster/guest-stops.ts'
 import { findFailedStart } from '../../core/cluster/guest-tasks.ts'
-import { findFailedRequest } from '../../core/cluster/last-answers.ts'
+import { findFailedRequest, RequestFailures } from '../../core/cluster/last-answers.ts'
 import { recordLookalikes } from '../../core/cluster/lookalikes.ts'
 import { listMissedGuestIds, type PreStartReading } from '../../core/cluster/missed-starts.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
@@ -68,6 +68,7 @@ export class GuestRecorder {
   /** The inspection that has finished since the last update. */
   #newInspection: Inspection | undefined
   #newTaskLog: StartallEvidence['taskLog']
+  readonly #failedInspections = new RequestFailures()
   readonly #taskLogTimes = new Map<string, Instant>()
   #reading: Promise<void> | undefined
   #runs: GuestRuns
@@ -266,6 +267,10 @@ export class GuestRecorder {
     const stoppedS = stop?.atS ?? getNodeTimes(model, node).nowS
     const sinceS = (stop?.cause === 'boot-start' ? stoppedS : (seenS ?? stoppedS)) - HOUR_S
     const reading = await this.#watch.inspectGuest(id, node, Math.floor(sinceS), signal)
+    // A failed inspection holds the repair and calls the owner, so it is first repeated for a while.
+    const hasFailed = !reading.ok || reading.value.tasks === undefined
+    if (this.#failedInspections.record(node, hasFailed, this.#deps.clock.now()))
+      return this.#deps.clock.sleep(READ_RETRY_MS, signal)
     this.#newInspection = { ...(reading.ok && reading.value), stop, seenS, taskErrors, at: this.#deps.clock.now() }
     this.#inspections.set(id, this.#newInspection)
   }

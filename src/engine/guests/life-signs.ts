@@ -124,7 +124,9 @@ export class LifeSignWatcher {
     const wait = findSignWait(record, run)
     if (wait === undefined) return void this.#counters.delete(guest.id)
     const kinds = listEnabledSigns(listValidSigns(signs, guest), this.#applications.get(guest), guest.agent)
-    const isCalledOff = wasTurnedOff(run) || isSilenced(guest) || !isWorthAwaiting(kinds)
+    // The watchdog's own stop is unexplained until its task has been read.
+    const mayBeOwnStop = record.stopRequest !== undefined && run?.stop?.cause === 'unknown'
+    const isCalledOff = (wasTurnedOff(run) && !mayBeOwnStop) || isSilenced(guest) || !isWorthAwaiting(kinds)
     // No guest has booted sooner than this, and a silent agent blocks a worker for three seconds.
     const mayBeUp = run?.upMs !== undefined && Math.abs(surroundings.model.at.wallMs - run.upMs) >= SIGN_INTERVAL_MS
     if (!isCalledOff) {

@@ -3,6 +3,7 @@ import { findLoss } from '../../cluster/guest-runs.ts'
 import { isManagedByHa, isSilenced, toStartStatus } from '../../cluster/guest-state.ts'
 import { type GuestStop, isLoss, type StopEvidence } from '../../cluster/guest-stops.ts'
 import { isRebootTask } from '../../cluster/guest-tasks.ts'
+import { findFailedRequest } from '../../cluster/last-answers.ts'
 import { confirmMissedStart, type PreStartReading } from '../../cluster/missed-starts.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { getNodeTimes } from '../../cluster/node-times.ts'
@@ -123,6 +124,8 @@ function findObstacle(guest: GuestModel, loss: GuestLoss, evidence: RepairEviden
   if (loss.cause === 'crash' && getNodeTimes(model, node).nowS - loss.atS < MINUTE_S)
     return { code: 'starting', sentence: 'It is given a minute, in case it is rebooting.' }
   if (guest.onboot === undefined) return { code: 'unread', sentence: 'Its configuration has not been read yet.' }
+  if (findFailedRequest(model, node) !== undefined)
+    return { code: 'unread', sentence: `The storages of ${node} are being read again.` }
   // A guest may have all of its disks passed through, as a NAS that serves the other storages does.
   const storage = guest.needs?.length === 0 ? undefined : describeInactiveStorage(guest, model)
   if (storage !== undefined) return { code: 'storage', sentence: storage }

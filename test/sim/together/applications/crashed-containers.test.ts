@@ -56,6 +56,35 @@ test('an OCI container that crashes again before it has answered is not started 
   expect([requests(), rings().length]).toEqual([['start'], 1])
 })
 
+test('a crashed OCI container stays off if its owner silences it before the start', async () => {
+  const night = await openContainer()
+  crash(night)
+  await night.wait(0.5)
+  night.act('guest-tags', { tags: ['no-alert'] })
+  await night.wait(3)
+  expect(night.requests()).toEqual([])
+})
+
+test('an OCI container that stops during an upgrade is not started', async () => {
+  const night = await openContainer()
+  night.act('application-die', { how: 503 })
+  await night.wait(2)
+  crash(night)
+  await night.wait(3)
+  expect(night.requests()).toEqual([])
+})
+
+test('the starts after crashes count towards the daily restarts', async () => {
+  const night = await openContainer()
+  for (const minutes of [4, 8, 13]) {
+    crash(night)
+    await night.wait(minutes)
+  }
+  night.act('application-die')
+  await night.wait(13)
+  expect(night.requests()).toEqual(['start', 'start', 'start'])
+})
+
 test('the dialog that allows the restarts of an OCI container says that it will be started', async () => {
   const night = await openContainer({ restart: false })
   const action = {

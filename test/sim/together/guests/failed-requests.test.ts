@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { ask, open } from '../applications/night.ts'
 import type { RequestKind } from '../failing-requests.ts'
 import type { Episode } from '../sites/episodes.ts'
 import { playStory } from '../sites/night.ts'
@@ -50,13 +51,36 @@ test.each(['guests', 'task-log', 'agent'] as const)(
   },
 )
 
+test('a killed guest is started only once the storages can be read again', async () => {
+  const played = await play(VM, fail('storage', 0, 1.6), [0.6, 'guest killed', SUBJECT])
+  expect(played).toEqual({ rings: [], actions: expect.stringMatching(/^[12] start$/) })
+})
+
 test('a killed guest is started only once the tasks can be read again', async () => {
   const played = await play(VM, fail('tasks', 0, 1.6), [0.6, 'guest killed', SUBJECT])
   expect(played).toEqual({ rings: [], actions: expect.stringMatching(/^[12] start$/) })
 })
 
+test.each(['task-log', 'config'] as const)(
+  'a killed guest is started without a ring although the requests for %s fail then',
+  async (kind) => {
+    const played = await play(VM, fail(kind, 0, 1.6), [0.1, 'guest killed', SUBJECT])
+    expect(played).toEqual({ rings: [], actions: expect.stringMatching(/^[12] start$/) })
+  },
+)
+
 test('a hung VM rings, and is not reset, if its final check fails for longer than two minutes', async () => {
   const { rings, actions } = await play(WITH_RESETS, HANGS, fail('task-log', 0, 12))
   expect(rings[0]).toBeLessThan(8)
   expect(actions).toMatch(/^1[23] reset$/)
+})
+
+test('an order to start a guest is refused while the tasks cannot be read', async () => {
+  const night = await open({})
+  night.act('guest-stop')
+  await night.wait(1)
+  night.site.network.failingRequests.add({ kind: 'tasks', how: 'error' })
+  const request = { cluster: 'main', guest: 'qemu/103', by: 'anna' }
+  const answer = await ask(night, (daemon) => daemon.guestOrderService().run('start', request))
+  expect([answer.code, night.requests()]).toEqual(['cluster-unknown', []])
 })

@@ -79,6 +79,16 @@ test.each([
   expect([requests(), guest.running, phone.rings]).toEqual([['stop', 'start'], true, []])
 })
 
+test('a frozen VM gets its all-clear although it is seen stopped before the task of its stop', async () => {
+  const { site, phone, wait, awaitStop } = await openFrozen()
+  await awaitStop()
+  site.network.failingRequests.add({ kind: 'tasks', how: 'error' })
+  await wait(1.6)
+  site.network.failingRequests.clear()
+  await wait(4)
+  expect(phone.posts.at(-1).title).toContain('is running again after its reset')
+})
+
 test('a stop that was stored, but never sent, is made up for after the time for a boot', async () => {
   const night = await openFrozen()
   killOnceStored(night)
