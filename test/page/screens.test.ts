@@ -34,7 +34,7 @@ test('every screen has a heading, fits 320 px and passes axe-core in both themes
   for (const [tab, says] of [
     ['Alerts', /Channels.*discord/],
     ['Guests', /web1 \(100\) disk \d+ % · pve1 · HA · backup \d.* ago running.*db1/],
-    ['Backups', /\d of \d guests ha(?:s|ve) a successful backup.*web1 \(100\).*Jobs backup-nightly/],
+    ['Backups', /\d of \d guests ha(?:s|ve) a successful backup.*web1 \(100\).*Backup jobs backup-nightly/],
   ] as const) {
     await link(page.getByRole('navigation'), tab).tap()
     await check(says)
