@@ -140,6 +140,13 @@ test.for<[string, string, Happening, SiteSpec?]>([
   expect(site.messages('guest-hung')[0]).toContain('qm stop 100 && qm wait 100 && qm start 100')
 })
 
+test('a frozen process whose VM keeps sending is not said to await its reset', async () => {
+  const site = await openFrozenSite()
+  keepSending(site)
+  await site.pass(5)
+  expect(site.messages('guest-hung')[0]).toContain('It will not be reset. ')
+})
+
 test.for<[string, Happening]>([
   ['its agent answers', ({ vms }) => vi.spyOn(vms, 'ping').mockResolvedValue({ ok: true, value: {} })],
   ['it is being backed up', ({ lab }) => lab.applyAction({ kind: 'backup-start', guest: WEB, forMs: 3_600_000 })],

@@ -168,7 +168,9 @@ function findGuestResetBlocker(monitorState: GuestMonitorState, { policy, now }:
     }
   }
   if (isUnresponsive(monitorState) && isWithin(observations.silentSince ?? now, policy.afterMs)) {
-    return { code: 'alive', sentence: `It has used the network within the last ${formatDurationText(policy.afterMs)}.` }
+    // A VM that is still sending may never fall silent, so its owner cannot wait for that.
+    const code = isWithin(observations.silentSince ?? now, MINUTE_MS) ? 'alive' : 'settling'
+    return { code, sentence: `It has used the network within the last ${formatDurationText(policy.afterMs)}.` }
   }
   if (!isWithin(observations.inactivityExplainedAt, policy.afterMs)) return undefined
   return {

@@ -68,7 +68,7 @@ import { formatGuestWithNode, type GuestTracker } from './tracker.ts'
 type DecisionWithRecord = RecoveryDecision & { readonly reset: RecordedReset }
 
 /** These holds end after some minutes, and the VM is then reset. */
-const PASSING_HOLDS = ['boot-grace', 'alive', 'settling']
+const PASSING_HOLDS = ['boot-grace', 'settling']
 const NOT_RECORDED = { code: 'store-unavailable', sentence: 'The reset could not be recorded on disk.' }
 
 function withRecord(decision: RecoveryDecision, reset: RecordedReset): DecisionWithRecord {
