@@ -172,18 +172,24 @@ export class LifeSignWatcher {
     const replies = [this.#checkApplications(guest, wait, surroundings)]
     if (kinds.includes('agent') && !replies.includes('life')) replies.push(await this.#askAgent(guest))
     if (kinds.includes('ping') && !replies.includes('life')) replies.push(await this.#askAddress(guest, kinds))
-    if (replies.includes('life') || this.#worksWithoutSigns(guest, wait, surroundings)) return 'life'
+    if (replies.includes('life') || (await this.#worksWithoutSigns(guest, wait, surroundings))) return 'life'
     return replies.includes('silence') ? 'silence' : 'unprobed'
   }
 
   /** Activity does not stand in for an application that rings, because the owner expects that to answer. */
-  #worksWithoutSigns(guest: GuestModel, wait: SignWait, { model }: Surroundings): boolean {
-    const isApplicationOwed = listEnabledSigns(['application'], this.#applications.get(guest)).length > 0
+  async #worksWithoutSigns(guest: GuestModel, wait: SignWait, { model }: Surroundings): Promise<boolean> {
+    const watched = this.#applications.get(guest)
+    const isApplicationOwed = listEnabledSigns(['application'], watched).length > 0
     if (isApplicationOwed || !mayHaveBeenChanged(guest, wait, model)) return false
-    const { counters, isActive } = followCounters(this.#counters.get(guest.id), guest)
+    // A VM keeps its process when it reboots, and each boot of a loop sends and writes.
+    const row = { ...guest.row, uptimeS: Math.min(guest.row.uptimeS, watched.uptimeMs / 1000) }
+    const { counters, isActive } = followCounters(this.#counters.get(guest.id), { type: guest.type, row })
     if (counters === undefined) this.#counters.delete(guest.id)
     else this.#counters.set(guest.id, counters)
-    return isActive
+    if (!isActive || guest.type !== 'lxc') return isActive
+    // A container that gets no address keeps sending its requests for one.
+    const network = await this.#deps.vms.readNetwork(guest)
+    return network.ok && network.value.addresses.length > 0
   }
 
   #checkApplications(guest: GuestModel, { kinds, sinceS, pausedS }: SignWait, surroundings: Surroundings): Reply {

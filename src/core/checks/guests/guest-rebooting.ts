@@ -53,7 +53,9 @@ export const guestRebooting: CheckAlert = {
     const guest = findGuestById(context.model, subject)
     if (guest === undefined || isSilenced(guest)) return true
     const { condition, stoppedMs = 0 } = assessGuest(guest, context)
-    const steadyS = condition === 'stopped' ? (context.now.wallMs - stoppedMs) / 1000 : guest.row.uptimeS
+    // A VM keeps its process when it reboots, and a boot that is not counted still shows that the loop goes on.
+    const uptimeMs = context.evidence.measureUptimeMs?.(guest) ?? guest.row.uptimeS * 1000
+    const steadyS = (condition === 'stopped' ? context.now.wallMs - stoppedMs : uptimeMs) / 1000
     return countBoots(guest, context) <= 1 && steadyS >= HOUR_S / 2
   },
   describeResolution: guestResolutionMessage((name, guest) =>

@@ -44,6 +44,16 @@ test('a VM that sticks in its boot after a crash rings once after 15 minutes, an
   expect(posts(/RESOLVED/)).toHaveLength(1)
 })
 
+test('traffic does not stand in for the signs of a VM that has come back with its node', async () => {
+  const { guest, act, wait, posts } = await open({})
+  act(CRASH)
+  await wait(20, () => !guest.running)
+  await wait(20, () => guest.running)
+  Object.assign(guest, { addresses: [] }).system.agent = 'stopped'
+  await wait(17)
+  expect(posts(/CRITICAL/)).toEqual([expect.stringMatching(/wiki.*no sign of life/)])
+})
+
 deepTest('the ring, the closing message and the history tell one story about a stuck VM', async () => {
   const { site, audience, guest, act, wait, stick, posts } = await open(
     { watchdog: 'guest', outlets: 'none' },

@@ -28,6 +28,18 @@ test('a container that reboots every minute is reported, but not for its boots u
   expect(messages()).not.toContain('RESOLVED')
 })
 
+test('a VM that goes on rebooting behind a console gets no all-clear', async () => {
+  const night = await open(LONE, { prepare: (_, guest) => Object.assign(guest('minecraft'), { agent: true }) })
+  const { site, wait, messages } = night
+  for (let count = 0; count < 22; count += 1) {
+    if (count === 9) night.addTask({ type: 'vncproxy', id: '103', forMs: 300 * MINUTE })
+    site.atThisMoment(() => resetGuest(site.world, site.cluster, night.guest('minecraft')))
+    await wait(5)
+  }
+  expect(messages()).toContain('keeps rebooting')
+  expect(messages()).not.toContain('stopped rebooting')
+})
+
 test('the page shows the uptime of a VM since its reboot from inside', async () => {
   const night = await open(LONE, { prepare: (_, guest) => Object.assign(guest('minecraft'), { agent: true }) })
   const { site, wait } = night

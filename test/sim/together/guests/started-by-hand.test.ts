@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { createOverviewBuilder } from '../../../../src/http/page/overview.ts'
 import { loadPastProblems } from '../../../../src/http/page/past-problems.ts'
+import { resetGuest } from '../../../../src/lab/world/cluster/guest-system.ts'
 import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { openSite } from '../open-faults/known-failure.ts'
@@ -202,6 +203,18 @@ test('a VM that its owner has stopped does not ring if it comes back without its
   await finishBoot()
   await wait(17)
   expect(posts().filter((text) => !text.includes('agent of'))).toEqual([OWN_STOP, ALL_CLEAR])
+})
+
+test('a VM that keeps rebooting after its owner’s start is not taken for back, although each boot is busy', async () => {
+  const { site, wait, posts, finishBoot } = await openAfterOwnStop()
+  const wiki = site.cluster.guests.find(({ name }) => name === 'wiki')
+  wiki.system.agent = 'stopped'
+  await finishBoot()
+  for (let boot = 0; boot < 7; boot += 1) {
+    site.atThisMoment(() => resetGuest(site.world, site.cluster, wiki))
+    await wait(2)
+  }
+  expect(posts().filter((text) => /CRITICAL|RESOLVED/.test(text))).toEqual([expect.stringContaining('no sign of life')])
 })
 
 test('the ring for a crash in the boot after the owner’s stop does not blame the owner', async () => {
