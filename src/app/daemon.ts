@@ -2,6 +2,7 @@ import { createTimeFormatter } from '../api/text/format.ts'
 import type { Configuration } from '../config/configuration.ts'
 import { listAlertingTargets } from '../config/risks/alerting.ts'
 import { findMachineRisks, findSettingRisks } from '../config/risks/risks.ts'
+import { assessGuest, isExpectedToRun } from '../core/assessment/assess.ts'
 import type { EventCode } from '../core/codes.ts'
 import type { ImageCheck } from '../core/images/types.ts'
 import { toExportedSnapshot } from '../core/plan/snapshot.ts'
@@ -174,7 +175,12 @@ export class RunningDaemon implements Daemon {
       describeApplications: ({ cluster = '', guest }) => {
         const model = findClusterByName(this, cluster)?.model
         const found = model?.guests.find(({ id }) => id === guest?.id)
-        return model && found && getCheckContext(model).evidence.applications?.describe(found)
+        if (model === undefined || found === undefined) return undefined
+        const context = getCheckContext(model)
+        const assessment = assessGuest(found, context)
+        // Nothing else reports a guest that has stopped by itself, and is not expected to run.
+        const isUnreported = assessment.cause === 'unexplained' && !isExpectedToRun(found, assessment)
+        return isUnreported ? undefined : context.evidence.applications?.describe(found)
       },
     })
     this.#deviceQueues = new DeviceQueues(components.devices, clock)

@@ -20,7 +20,7 @@ type NameServiceDeps = {
   readonly configuration: () => Configuration
   readonly state: () => State
   readonly dispatch: (input: Input) => void
-  /** Returns the applications of a provider, if it is a guest whose cluster has been read. */
+  /** Returns the applications of a provider, if it is a guest whose failure would be reported. */
   readonly describeApplications: (provider: Provider) => ApplicationReport | undefined
 }
 

@@ -61,7 +61,7 @@ export function listApplicationFailures(
       ...(rings ? listOwnersWork(guest, standing, report, sinceMs, application, facts) : []),
       guestExcuse && SUPERSEDED,
       application.isAnswering ? ANSWERING : undefined,
-      application.protocol === 'dns' && report.isInternetAway ? INTERNET_AWAY : undefined,
+      application.protocol === 'dns' && !application.isRefused && report.isInternetAway ? INTERNET_AWAY : undefined,
       choice === 'warn' ? ONLY_WARNS : undefined,
       application.isStarting && probeExcuse ? { ...STARTING, untilMs: probeExcuse.untilMs } : undefined,
     ]

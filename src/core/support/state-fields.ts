@@ -666,6 +666,7 @@ const RESET: Rule<RecordedReset> = {
       'isInGuest',
       'hasAnsweredInThisRun',
       'wasUnavailable',
+      'isRefused',
     ),
     restart: keep('stage', 'at'),
     announcement: keep('sentMs', 'isAcknowledged', 'isMuted', 'isUnheard', 'heardForMs'),

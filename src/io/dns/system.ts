@@ -34,7 +34,11 @@ export function getErrorCode(error: unknown): string {
 }
 
 /** `unknown` means that the query could not be sent. */
-export type NameServerReply = { readonly outcome: 'answered' | 'failed' | 'unknown'; readonly detail: string }
+export type NameServerReply = {
+  readonly outcome: 'answered' | 'failed' | 'unknown'
+  readonly detail: string
+  readonly isRefused?: true
+}
 
 /** Node has these codes for a reply without an address. Unbound's refusal of a stranger is `EBADRESP`. */
 const REPLY_CODES = ['ENODATA', 'ENOTFOUND', 'ESERVFAIL', 'EREFUSED', 'ENOTIMP', 'EFORMERR', 'EBADRESP']
@@ -51,7 +55,8 @@ export async function askNameServer(server: string): Promise<NameServerReply> {
     const code = getErrorCode(error)
     if (REPLY_CODES.includes(code)) return { outcome: 'answered', detail: `the name server responded with ${code}` }
     if (code === 'ETIMEOUT') return { outcome: 'failed', detail: 'no reply to the query' }
-    if (code === 'ECONNREFUSED') return { outcome: 'failed', detail: 'the port is closed or unreachable' }
+    if (code === 'ECONNREFUSED')
+      return { outcome: 'failed', detail: 'the port is closed or unreachable', isRefused: true }
     return { outcome: 'unknown', detail: `the watchdog could not send the query (${code})` }
   }
 }

@@ -83,6 +83,10 @@ test.each([
   ['has the page of Pi-hole', { titleNames: { 80: 'Pi-hole pihole' } }],
   ['has the page of AdGuard Home', { titleNames: { 80: 'AdGuard Home' } }],
   ['has the page of Technitium', { stored: [web(5380)] }],
+  [
+    'is in the subnet of the machine of the watchdog’s pod',
+    { services: [{ kind: 'watchdog', addresses: ['198.51.100.9'], providers: [] }] },
+  ],
   ['is tagged as the name server', { tags: ['provides-name-server'] }],
   [
     'is the watchdog’s name server',

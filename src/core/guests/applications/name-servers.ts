@@ -1,5 +1,6 @@
 import type { GuestModel } from '../../cluster/model-types.ts'
-import { getDependencies, listServicesAt } from '../../dependencies/queries.ts'
+import { guessSubnet } from '../../dependencies/on-site.ts'
+import { getDependencies, listServices, listServicesAt } from '../../dependencies/queries.ts'
 import { findSubnet, ROUTED } from '../../dependencies/subnets.ts'
 import type { Application, ApplicationReport, GuestApplications } from '../../state/features/applications.ts'
 import type { State } from '../../state/types.ts'
@@ -33,9 +34,16 @@ export function mayHaveDns(
 ): boolean {
   const { guest, record, observations } = watched
   const address = observations.address ?? record.address
-  if (address === undefined || findSubnet(getDependencies(state), [address]) !== ROUTED) return true
+  if (address === undefined || findSubnet({ subnets: listOwnSubnets(state) }, [address]) !== ROUTED) return true
   const pageNames = listAsChosen(watched).flatMap((each) => withName(record, { ...each, name: undefined }).name ?? [])
   return isNameServer(guest, cluster, state) || pageNames.some((name) => PAGE_NAMES.test(name))
+}
+
+/** A pod has a network of its own, but the subnet of its machine is not behind the router either. */
+function listOwnSubnets(state: State): readonly string[] {
+  const map = getDependencies(state)
+  const addresses = listServices(map, 'watchdog').flatMap(({ addresses }) => addresses)
+  return [...map.subnets, ...addresses.filter((address) => findSubnet(map, [address]) === ROUTED).map(guessSubnet)]
 }
 
 /** Reports whether a silent name server is left to its application. One that answers or cannot be probed would report nothing. */

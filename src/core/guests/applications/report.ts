@@ -77,6 +77,7 @@ function toStatus(
     state,
     detail: state === 'unknown' && excuse !== undefined ? excuse.sentence : detail,
     isDetailGood: !isLooping && reply?.outcome === 'answered',
+    isRefused: reply?.isRefused,
     down: findDown(watched, id),
     watchesOnly: findShallowAnswer(watched, application),
     isRedirectToDeadPort: isRedirectToDeadPort(watched, application),

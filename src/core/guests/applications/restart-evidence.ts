@@ -88,6 +88,7 @@ export function collectRestartEvidence(watched: WatchedGuest, context: RestartCo
       isInGuest: host === undefined || observations.health[id]?.reply.address === observations.address,
       hasAnsweredInThisRun: hasAnsweredInThisRun(watched, id),
       wasUnavailable: wasUnavailableInThisRun(watched, id),
+      isRefused: observations.health[id]?.reply.isRefused,
     }
   })
   return {

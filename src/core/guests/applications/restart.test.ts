@@ -21,3 +21,14 @@ test('a restart that got five new minutes has its two minutes for a hold after t
     ).action
   expect([6, 8].map(decideAfter)).toEqual(['hold', 'withdraw'])
 })
+
+test('the loss of the internet excuses a silent DNS, but not one whose port is closed', () => {
+  const dns = { protocol: 'dns', isDown: true, isOverdue: true, isInGuest: true, hasAnsweredInThisRun: true }
+  const decideFor = (isRefused) =>
+    decideRestart(
+      { applications: [{ ...dns, isRefused }], isInternetAway: true, mayRestart: true, recentRestarts: 0 },
+      undefined,
+    ).action
+  expect(decideFor(true)).toBe('announce')
+  expect(decideFor(undefined)).not.toBe('announce')
+})

@@ -115,7 +115,8 @@ function isNameServerBack({ isNameServer, applications }: RestartEvidence): bool
 
 /** Some name servers forward the probe's query, or run out of workers, while the internet is away. */
 function isDnsExcused({ isInternetAway, applications }: RestartEvidence): boolean {
-  return isInternetAway === true && applications.some(({ protocol, isDown }) => protocol === 'dns' && isDown)
+  const isSilent = applications.some(({ protocol, isDown, isRefused }) => protocol === 'dns' && isDown && !isRefused)
+  return isInternetAway === true && isSilent
 }
 
 /**

@@ -263,6 +263,8 @@ export type ApplicationReply = {
   readonly isConnected?: boolean
   /** Set if no response came in time, or if a proxy says so with 504. */
   readonly isTimeout?: boolean
+  /** Set if the port of a DNS is closed. A loss of the internet does not explain that. */
+  readonly isRefused?: true
   readonly speaksTls?: boolean
   readonly certificate?: CertificateDates
   readonly namesTransmission?: boolean
@@ -385,6 +387,7 @@ export type RestartEvidence = {
     readonly isInGuest: boolean
     readonly hasAnsweredInThisRun: boolean
     readonly wasUnavailable: boolean
+    readonly isRefused?: true
   }[]
   /** Set if the guest is the watchdog's name server, or is tagged as one. */
   readonly isNameServer?: true
@@ -428,6 +431,7 @@ export type ApplicationStatus = Application & {
   readonly isAnswering?: boolean
   /** Set if `detail` is a good reply. An application is still down during its first minute of those. */
   readonly isDetailGood?: boolean
+  readonly isRefused?: true
   readonly hasAnsweredSinceBoot?: boolean
   /** Set if it has not answered since a recent boot of its guest. */
   readonly isStarting?: boolean

@@ -5,6 +5,7 @@ import { buildPreview } from '../../../../src/http/page/preview.ts'
 import { listApplicationViews } from '../../../../src/http/views/applications.ts'
 import { systemDns } from '../../../../src/io/dns/system.ts'
 import { letDnsRing } from '../sites/dns-choice.ts'
+import { SUBJECT } from '../sites/traits.ts'
 import { dnsError } from '../sockets.ts'
 import { ADDRESS, ask, CHECKED, open } from './night.ts'
 import { DNS, openPihole, WEB } from './pihole.ts'
@@ -130,6 +131,37 @@ test.each([
     expect(await listProblems(night)).toEqual([[alert]])
   },
 )
+
+test('the warning about a dead name server gets no all-clear because its DNS is watched again', async () => {
+  const { wait, act, choose, phone } = await openPihole()
+  choose({ do: 'stop-watching', id: DNS_ID })
+  act('application-die', { port: DNS })
+  await wait(8)
+  const { length } = phone.posts
+  choose({ do: 'watch', id: DNS_ID })
+  await wait(5)
+  expect(phone.posts.slice(length).filter(({ status }) => status === 'resolved')).toEqual([])
+})
+
+test('the watchdog’s own lookups add nothing while the owner has shut its name server down', async () => {
+  const night = await openPihole()
+  night.act('guest-shutdown')
+  await night.wait(9)
+  expect((await listProblems(night)).flat()).not.toContain('WatchdogDnsFailing')
+})
+
+test('a name server without "Start at boot" that stops by itself is reported, although nothing in it rings', async () => {
+  function prepare({ cluster, surroundings }) {
+    cluster.guests.find(({ name }) => name === SUBJECT).onboot = false
+    const { configure } = surroundings
+    surroundings.configure = (home) => ({ ...configure(home), applications: { discover: true } })
+  }
+  const night = await openPihole({ prepare })
+  night.choose({ do: 'unconfirm', id: DNS_ID })
+  night.act('guest-stop')
+  await night.wait(9)
+  expect((await listProblems(night)).flat()).toContain('WatchdogDnsFailing')
+})
 
 test('a watched DNS does not hide another name server that is silent too', async () => {
   const night = await openPihole()
