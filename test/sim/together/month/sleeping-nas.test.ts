@@ -50,7 +50,7 @@ async function openAfterSleep(name?: string) {
 
 test('only the first sleep of a NAS is posted, silently, although the nodes notice it one by one', async () => {
   const { site, wait, fallAsleep, wake, firstSounds, listSounds } = await openAfterSleep('three-ha/pi')
-  expect(site.diary.join('\n')).toContain('Storage nas is inactive on pve1')
+  expect(site.diary.join('\n')).toMatch(/Storage nas is inactive on pve\d/)
   expect(new Set(firstSounds)).toEqual(new Set(['silent']))
   site.kill(0)
   await wait(2)
