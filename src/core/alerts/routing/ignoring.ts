@@ -4,7 +4,7 @@ import { CHECK_ALERTS } from '../../checks/catalog.ts'
 import type { SubjectChange } from '../../cluster/identities.ts'
 import { formatShortList } from '../../format.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'
-import { matchesAll, parseMatcher } from './matchers.ts'
+import { matchesAll } from './matchers.ts'
 import { isIgnoreRule, parseSilences } from './muting.ts'
 import { parseMatcherList } from './routing.ts'
 
@@ -105,8 +105,9 @@ export function listChangedRules(silences: readonly Silence[], changes: readonly
 export function describeIgnoreRule({ matchers, risk }: Pick<Silence, 'matchers' | 'risk'>): string {
   if (risk !== undefined)
     return `Risk ${risk.id}${risk.subjects.length === 0 ? '' : ` for ${formatShortList(risk.subjects)}`}`
-  const [name, ...subject] = matchers.map(parseMatcher).flatMap((parsed) => (parsed.ok ? parsed.matcher : []))
-  return `${name?.value} for ${subject.flatMap(({ label, value }) => (value === '' ? [] : `${label} ${value}`)).join(', ')}`
+  const { alertname, severity: _severity, source: _source, ...subject } = getRuleLabels({ matchers })
+  const parts = Object.entries(subject).flatMap(([label, value]) => (value === '' ? [] : `${label} ${value}`))
+  return parts.length === 0 ? `${alertname}` : `${alertname} for ${parts.join(', ')}`
 }
 
 /** Returns a test for whether an alert is ignored. It also works for alerts that have no incident yet. */

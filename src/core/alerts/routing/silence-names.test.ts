@@ -13,3 +13,12 @@ test.each([
     `PveApplicationDown for ${name} in postgres (101)`,
   )
 })
+
+test.each([
+  [['cluster="main"', 'guest="qemu/101"', 'source="proxmox-watchdog"'], 'PveGuestDown for postgres (101)'],
+  [['host="pve1"', 'source="proxmox-watchdog"'], 'PveGuestDown for host pve1'],
+  [['host="pve1"'], 'alerts that match alertname="PveGuestDown" and severity="critical" and host="pve1"'],
+])('a silence with %j is called "%s" after its alert has ended', (labels, name) => {
+  const matchers = ['alertname="PveGuestDown"', 'severity="critical"', ...labels]
+  expect(nameSilence({ matchers }, { firing: [], clusters })).toBe(name)
+})

@@ -3,6 +3,7 @@ import { indexGuestsById } from '../../cluster/guest-state.ts'
 import type { ClusterModel } from '../../cluster/model-types.ts'
 import { formatGuestName } from '../../format.ts'
 import { quoteAlerts } from '../incidents/reach.ts'
+import { BUILT_IN_SOURCE_LABEL } from '../own/build-update.ts'
 import { findMutedGuest } from './guest-mute.ts'
 import { describeIgnoreRule, getRuleLabels } from './ignoring.ts'
 import { describeMatchingAlerts } from './muting.ts'
@@ -22,8 +23,12 @@ export function nameSilence(silence: Target, { firing, clusters }: Surroundings)
   if (muted !== undefined) return findGuestName(clusters, muted.cluster, muted.guest) ?? `guest ${muted.vmid}`
   const alerts = listMatchingAlerts(matchers, firing)
   if (alerts.length > 0 && (isIgnoreRule || isCopyOfAlert(matchers, firing))) return quoteAlerts(alerts)
-  if (!isIgnoreRule) return `alerts that match ${matchers.join(' and ')}`
-  const { alertname, cluster, guest, application, expiry } = getRuleLabels(silence)
+  const labels = getRuleLabels(silence)
+  const { alertname, cluster, guest, application, expiry, source } = labels
+  // The button of a built-in alert also copies its source, by which the copy is known after that alert has ended.
+  const isCopy =
+    source === BUILT_IN_SOURCE_LABEL && alertname !== undefined && Object.keys(labels).length === matchers.length
+  if (!isIgnoreRule && !isCopy) return `alerts that match ${matchers.join(' and ')}`
   const name = expiry === undefined ? findGuestName(clusters, cluster, guest) : undefined
   if (name === undefined) return describeIgnoreRule(silence)
   return `${alertname} for ${application === undefined ? '' : `${nameApplication(application)} in `}${name}`
