@@ -87,10 +87,13 @@ export function checkUndo(press: Press, undo: Press | undefined, verdicts: Verdi
   // A restart that has been cancelled stays so, as the dialog has said.
   if (undo === undefined || /\bcancel(?:s|led)\b/.test(dialog)) return
   const { after } = undo
+  // A problem has one acknowledgement, so its undo also reaches the alerts that had it earlier, if its dialog names them.
+  const isEarlierOne = ({ from }: Change<MarkedRow>) =>
+    control === 'Acknowledge' && from.marks.includes('acknowledged') && namesAlert(undo, from)
+  const marks = [...listMarkChanges(before.alerts, after.alerts), ...listMarkChanges(before.problems, after.problems)]
   const left = [
     ...listOutlookChanges(before, after).map(describeOutlook),
-    ...listMarkChanges(before.alerts, after.alerts).map(describeMarks),
-    ...listMarkChanges(before.problems, after.problems).map(describeMarks),
+    ...marks.filter((change) => !isEarlierOne(change)).map(describeMarks),
     ...(before.endings.length === after.endings.length ? [] : [`[${before.endings}] to [${after.endings}]`]),
   ]
   verdicts.check(left.length === 0, 'not restored by its undo', control, `Both together changed ${left.join('; ')}.`)

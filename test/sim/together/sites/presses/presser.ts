@@ -2,7 +2,7 @@ import { MINUTE_MS, type Site } from '../../site.ts'
 import type { Chronicle } from '../chronicle.ts'
 import { CONTROLS, type Target } from './controls.ts'
 import type { Element } from './element.ts'
-import { findUnfolder, listNames, readPort, readProblem, readScreens, type Screens } from './screens.ts'
+import { findUnfolder, listNames, readPort, readProblem, readScreens, readWithTitle, type Screens } from './screens.ts'
 import { Tab } from './tab.ts'
 
 export type Press = {
@@ -98,7 +98,7 @@ export class Presser {
       // The judge knows only the pause of all hosts.
       if (ownNode !== undefined && (control === 'Pause' || control === 'Resume')) return []
       const row = control === 'Let them ring' ? undefined : element.closest('li', '.lead')
-      const names = subject ? [subject.name] : listNames(this.#site, row?.text ?? '')
+      const names = subject ? [subject.name] : listNames(this.#site, row ? readWithTitle(row) : '')
       const isChoice = row?.matches('.application') || control === 'Stop watching'
       const named = guests.filter(({ name }) => names.length === 0 || names.includes(name))
       return { element, control, target: { names, guests: named, port: row && isChoice ? readPort(row) : undefined } }

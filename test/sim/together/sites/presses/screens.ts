@@ -67,10 +67,14 @@ function readApplication(site: Site, line: Element): ApplicationRow {
   return { guest, port: readPort(line), state, outlook, mayBeOff: /may be off for/.test(line.text) }
 }
 
-/** `line` is the row of an application, or an alert or a problem about one, whose title may be in the fold around it. */
+/** A problem that is alone under Notices has its title in the fold around it. */
+export function readWithTitle(line: Element): string {
+  const isUntitled = line.find('.problem') !== undefined && (line.find('.heading') ?? line.find('h3')) === undefined
+  return isUntitled ? `${line.closest('details')?.find('summary')?.text} ${line.text}` : line.text
+}
+
 export function readPort(line: Element): number {
-  const text = `${line.text} ${line.closest('details')?.find('summary')?.text}`
-  const title = findUnfolder(line)?.attributes['aria-label'] ?? text
+  const title = findUnfolder(line)?.attributes['aria-label'] ?? readWithTitle(line)
   const port = Number(/port (\d+)/i.exec(title)?.[1])
   assert(port > 0, `The row "${line.text}" names no port.`)
   return port
