@@ -100,7 +100,7 @@ export function connectChannels(site: Site, audience: Audience): void {
         if (!(await resolveName('chat.example')).ok) return fail('The name was not resolved.')
         if (site.atThisMoment(() => network.reachesInternet && !network.drops(home, PUBLIC_ADDRESS))) {
           const outcome = await notifier.send(...request)
-          const { how, text = '' } = audience.arrivals.at(-1) ?? {}
+          const { how, text = '' } = audience.on(type).at(-1) ?? {}
           site.note(`${type.toUpperCase()} ${how}: ${text.replaceAll('\n', ' | ')}`)
           return outcome
         }

@@ -77,7 +77,9 @@ export function checkSilences(site: Site, presses: readonly Press[], records: Re
     const [silenced] = control === 'Silence' ? listNames(site, problem ?? '') : []
     const subject = control === 'Mute' ? target.names[0] : silenced
     if (subject === undefined || !isDone) continue
-    const ending = presses.find((each) => each.atMs > atMs && ['End silence', 'Unmute'].includes(each.control))
+    // An ordered restart that fails is a turn for the worse, which the dialog of a silence says will be reported.
+    const endings = ['End silence', 'Unmute', ...(control === 'Silence' ? ['Restart guest'] : [])]
+    const ending = presses.find((each) => each.atMs > atMs && endings.includes(each.control))
     const posts = listBetween(records.audience.on('slack', 'post'), atMs + 1_000, ending?.atMs ?? site.time.nowMs)
     const rings = posts.filter((post) => isRing(post) && listNames(site, post.message.title)[0] === subject)
     verdicts.check(rings.length === 0, 'rang while silenced', control, `The owner was sent ${quote(rings)}.`)

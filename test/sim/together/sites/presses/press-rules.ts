@@ -91,8 +91,13 @@ export function checkUndo(press: Press, undo: Press | undefined, verdicts: Verdi
   const isEarlierOne = ({ from }: Change<MarkedRow>) =>
     control === 'Acknowledge' && from.marks.includes('acknowledged') && namesAlert(undo, from)
   const marks = [...listMarkChanges(before.alerts, after.alerts), ...listMarkChanges(before.problems, after.problems)]
+  // "Stop watching" ends an outage, which does not begin again while nothing is probed.
+  const hasEndedOutage = ({ from, to }: Change<ApplicationRow>) =>
+    control === 'Stop watching' && from.state === 'down' && to.state === 'unknown'
   const left = [
-    ...listOutlookChanges(before, after).map(describeOutlook),
+    ...listOutlookChanges(before, after)
+      .filter((change) => !hasEndedOutage(change))
+      .map(describeOutlook),
     ...marks.filter((change) => !isEarlierOne(change)).map(describeMarks),
     ...(before.endings.length === after.endings.length ? [] : [`[${before.endings}] to [${after.endings}]`]),
   ]
