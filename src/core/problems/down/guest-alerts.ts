@@ -30,6 +30,9 @@ type GuestStanding = Pick<
 /** With one of these holds, a guest only waits for its turn. */
 const QUEUE_HOLDS: readonly unknown[] = [undefined, 'task', 'starting', 'node-not-ready', 'unread']
 
+/** The list of guests can show a stop this long before the journal shows the kill, which the watchdog would repair. */
+const JOURNAL_DELAY_MS = 20_000
+
 /** Returns nothing for other alerts, and if the guest's state is not known. */
 export function findAlertStanding(site: Site, labels: Labels, startsMs: number): GuestStanding {
   const { alertname, cluster } = labels
@@ -39,7 +42,7 @@ export function findAlertStanding(site: Site, labels: Labels, startsMs: number):
   const standings = listAlertGuests(site, labels).map((guest): GuestStanding => {
     const assessment = assessGuest(guest, context)
     return {
-      ...findExcuses(assessment, labels, startsMs),
+      ...findExcuses(assessment, labels, startsMs, site.now.wallMs),
       ...(!isOwnFault(guest, assessment, context) && { isUncounted: true }),
       ...findReturn(site, { ...assessment, guest }, context, { labels, startsMs }),
     }
@@ -48,7 +51,12 @@ export function findAlertStanding(site: Site, labels: Labels, startsMs: number):
 }
 
 /** Says what holds the ring of an alert back, and whether its guest has failed again. */
-function findExcuses(assessment: GuestAssessment, { alertname, application }: Labels, startsMs: number): GuestStanding {
+function findExcuses(
+  assessment: GuestAssessment,
+  { alertname, application }: Labels,
+  startsMs: number,
+  nowMs: number,
+): GuestStanding {
   const { condition, applications, failureCount, stoppedMs = 0 } = assessment
   const reported = findReportedCondition(alertname)
   if (reported === 'application-down') {
@@ -64,6 +72,8 @@ function findExcuses(assessment: GuestAssessment, { alertname, application }: La
   if (reported === 'hung' && !['hung', 'frozen', 'unknown'].includes(condition)) return { quiet: SUPERSEDED }
   if (condition !== 'stopped') return { quiet: findExcuse(assessment, 'quiets'), failureCount }
   const isAgain = isAlert(alertname, 'PveGuestDown', 'PveGuestLeftDown') && stoppedMs > startsMs
+  if (isAgain && assessment.cause === 'unexplained' && Math.abs(nowMs - stoppedMs) < JOURNAL_DELAY_MS)
+    return { quiet: SUPERSEDED }
   const isUnexcused = assessment.cause !== 'person' && explainDelay(assessment) === undefined
   return { failureCount, stoppedAgainMs: isAgain && isUnexcused ? stoppedMs : undefined }
 }

@@ -180,8 +180,10 @@ function isReminderDue(context: NotificationContext): boolean {
   const startsMs = Math.min(...firing.map((alert) => alert.startsMs))
   const mayThinOut = !context.precedesProgram && !isAvailabilityAtStake(context)
   const isThinnedOut = mayThinOut && !isThinnedReminderDue(startsMs, postedMs, nowMs)
-  return events.some(({ kind, incident, isUnmuteReminder, isRoutine, isWorse }) => {
+  return events.some(({ kind, incident, atMs, isUnmuteReminder, isRoutine, isWorse }) => {
     if (kind !== 'reminder' || isWorse || (isRoutine && isThinnedOut)) return false
-    return firing.some(({ id }) => id === incident) && (hasIntervalElapsed || isUnmuteReminder === true)
+    // A ring that the mute has withheld can leave before the reminder does.
+    const isUnmuteUntold = isUnmuteReminder === true && postedMs < atMs
+    return firing.some(({ id }) => id === incident) && (hasIntervalElapsed || isUnmuteUntold)
   })
 }
