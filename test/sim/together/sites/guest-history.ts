@@ -20,6 +20,8 @@ export type FurtherDeath = { readonly atMs: number; readonly endsNameServer: boo
 export type GuestHistory = {
   readonly name: string
   readonly vmid: number
+  /** Its owner's stop then tells HA not to run it, so that the promises do not cover it until it is started. */
+  readonly isUnderHa?: boolean
   /** They cover the night without a gap. */
   readonly phases: readonly Phase[]
   readonly starts: readonly Start[]

@@ -142,7 +142,8 @@ export class GuestLog {
     const { phases, starts, furtherDeaths, mutes, choices, backups, acknowledgements } = this.#entryOf(guest)
     const consoles = this.#listConsoles(guest)
     const { name, vmid } = guest
-    return { name, vmid, phases, starts, furtherDeaths, mutes, choices, backups, acknowledgements, consoles }
+    const isUnderHa = this.#site.cluster.ha.services.some((service) => service.guest === guest.id)
+    return { name, vmid, isUnderHa, phases, starts, furtherDeaths, mutes, choices, backups, acknowledgements, consoles }
   }
 
   #listConsoles(guest: Guest): Period[] {

@@ -15,10 +15,10 @@ const clear = (minute, title = ANSWERS) => ({ ...quiet(minute, title), isEnding:
 const toPeriods = (pairs = []) => pairs.map(([from, to]) => ({ fromMs: from * MINUTE_MS, toMs: to * MINUTE_MS }))
 
 /** Each of `phases` is a minute, a condition and, unless that is a fault, who caused it. The guest works before them. */
-function judge({ phases, notes = [], starts = [], faces = [], end = 100, pauses, backupJobs, ...periods }) {
+function judge({ phases, notes = [], starts = [], faces = [], end = 100, pauses, backupJobs, isUnderHa, ...periods }) {
   const all = [[-3, 'works'], ...phases]
   const guest = {
-    ...{ name: 'photos', vmid: 130 },
+    ...{ name: 'photos', vmid: 130, isUnderHa },
     phases: all.map(([minute, condition, by = 'fault'], index) => ({
       ...{ condition, by },
       ...toPeriods([[minute, all[index + 1]?.[0] ?? end]])[0],
@@ -196,6 +196,7 @@ describe('promise 6', () => {
       [1, 'works'],
     ],
   }
+  const leftOff = { phases: [...away(0), [20, 'stopped', 'owner']], notes: [ring(6), clear(9)] }
   const kill = quiet(0.3, 'photos (130) was killed because memory ran out')
   const stopped = 'photos (130) is stopped, so its applications are not checked'
   check([
@@ -216,6 +217,8 @@ describe('promise 6', () => {
       { phases: away(0), notes: [ring(6), clear(7, stopped)] },
       ['last word outdated'],
     ],
+    ['an all-clear does not outlast its owner’s long stop', leftOff, ['last word outdated']],
+    ['unless that stop has told HA not to run the guest', { ...leftOff, isUnderHa: true }, []],
     ['a muted guest is not named', { phases: DEAD, mutes: [[1, 99]], notes: [quiet(6)] }, ['named while muted']],
     [
       'its storage may name it',

@@ -1,5 +1,14 @@
 import { MINUTE_MS } from '../../site.ts'
-import { contains, lengthOf, listOutages, listWorkingPhases, overlapsAny, type Phase } from '../guest-history.ts'
+import {
+  contains,
+  findPhase,
+  type GuestHistory,
+  lengthOf,
+  listOutages,
+  listWorkingPhases,
+  overlapsAny,
+  type Phase,
+} from '../guest-history.ts'
 import { LAG_MS } from '../statement-rules.ts'
 import { names, readNote, type Statement, worksIn } from './reading.ts'
 import { type Breach, IN_FLIGHT_MS, type Note, type Reader } from './record.ts'
@@ -53,6 +62,9 @@ function findAllClearDueMs(reader: Reader, phase: Phase): number {
   return fromMs + waitMs
 }
 
+const isLeftOffByHa = ({ isUnderHa }: GuestHistory, phase: Phase | undefined) =>
+  isUnderHa === true && phase?.condition === 'stopped' && phase.by === 'owner'
+
 function listMissingAllClears(reader: Reader): Breach[] {
   const { record, guest } = reader
   return listWorkingPhases(guest).flatMap((phase) => {
@@ -61,6 +73,7 @@ function listMissingAllClears(reader: Reader): Breach[] {
     return [dueMs, endMs].flatMap((atMs) => {
       const word = findLastWord(reader, atMs)
       if (word?.says !== 'down' && word?.says !== 'stopped') return []
+      if (word.isEnding && isLeftOffByHa(guest, findPhase(guest, word.atMs))) return []
       const minutes = Math.floor((atMs - phase.fromMs) / MINUTE_MS)
       const sentence = `${guest.name} has worked for ${minutes} minutes, and the last word is "${word.title}"`
       return { kind: word.isEnding ? 'last word outdated' : 'no all-clear', subject: guest.name, atMs, sentence }
@@ -94,6 +107,7 @@ function listStaleAllClears(reader: Reader): Breach[] {
   return guest.phases.flatMap((phase) => {
     const period = { fromMs: phase.fromMs, toMs: phase.fromMs + LONGEST_SILENCE_MS }
     if (phase.by !== 'owner' || lengthOf(phase) < LONGEST_SILENCE_MS || period.toMs > record.endMs) return []
+    if (isLeftOffByHa(guest, phase)) return []
     const word = findLastWord(reader, period.toMs)
     if (record.pauses.some((pause) => contains(pause, period.toMs))) return []
     if (word?.says !== 'well' || overlapsAny([...guest.mutes, ...guest.backups], period)) return []
