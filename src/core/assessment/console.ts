@@ -2,8 +2,9 @@ import { findOwnersStart } from '../cluster/guest-tasks.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { toWallMs } from '../cluster/node-times.ts'
 import { CONSOLE_TASKS, isTaskForGuest } from '../cluster/tasks.ts'
-import { HOUR_MS, MINUTE_MS } from '../time.ts'
+import { elapsedMs, HOUR_MS, MINUTE_MS } from '../time.ts'
 import type { Standing } from './condition.ts'
+import { isLetRing } from './ringing.ts'
 import type { Excuse, GuestFacts } from './types.ts'
 
 // This file says for how long the owner's work at the console holds a ring back. It holds no action back; the guards do that.
@@ -23,7 +24,8 @@ export function findConsoleExcuse(
 ): Excuse | undefined {
   if (condition === 'stopped' || condition === 'node-down') return undefined
   const { model, now } = facts
-  const failedMs = Math.min(sinceMs, ...listFailureTimes(guest, facts))
+  const applicationsMs = condition === 'working' ? [] : listApplicationFailureTimes(guest, facts)
+  const failedMs = Math.min(sinceMs, ...listFailureTimes(guest, facts), ...applicationsMs)
   const consoles = model.tasks
     .filter((task) => CONSOLE_TASKS.has(task.type) && isTaskForGuest(task, guest.vmid))
     .map(({ node, startS, endS = Infinity }) => ({
@@ -44,6 +46,14 @@ function listFailureTimes({ id, node }: GuestModel, { evidence, model }: GuestFa
   const wait = evidence.findSignWait?.(id, evidence.guestRuns?.[id], model)
   const waitMs = wait && toWallMs(model, node, wait.sinceS)
   return [waitMs, evidence.findHang?.(id)?.outageMs, evidence.findFreezeMs?.(id)].filter((ms) => ms !== undefined)
+}
+
+/** An application that fails through several boots is not down yet, but its guest has not worked since. */
+function listApplicationFailureTimes(guest: GuestModel, { evidence, now }: GuestFacts): number[] {
+  const { applications = [] } = evidence.applications?.describe(guest) ?? {}
+  return applications
+    .filter(isLetRing)
+    .flatMap(({ absentSince }) => (absentSince ? now.wallMs - elapsedMs(absentSince, now) : []))
 }
 
 /** The watchdog's own starts do not count, so that a repair does not postpone the ring. */

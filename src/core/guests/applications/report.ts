@@ -1,6 +1,6 @@
 import type { Hold } from '../../codes.ts'
 import type { Application, ApplicationReport, ApplicationStatus } from '../../state/features/applications.ts'
-import { findAllowanceMs } from './allowances.ts'
+import { findAbsence, findAllowanceMs } from './allowances.ts'
 import {
   findDown,
   findRelapse,
@@ -87,6 +87,7 @@ function toStatus(
     isUncured: isUncured(watched.record, findDown(watched, id)),
     isProvenDown: isProvenDown(watched, id),
     failedForMs: measureFailingMs(watched, id),
+    absentSince: findAllowanceMs(watched, id) === undefined ? findAbsence(watched, id)?.since : undefined,
     relapse: findRelapse(watched, id),
     isAnswering: isProbed && reply?.outcome === 'answered' && backup?.failingSince[id] === undefined,
     hasAnsweredSinceBoot: hasAnsweredInThisRun(watched, id),

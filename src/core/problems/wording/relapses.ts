@@ -8,7 +8,7 @@ import { listCurrentAlerts } from '../grouping/alerts.ts'
 import type { ProblemRecord } from '../grouping/record.ts'
 import type { ProblemContext, ProblemMember } from '../grouping/types.ts'
 import type { ProblemAlert } from '../types.ts'
-import { formatGroupEnd } from './group-end.ts'
+import { findEndByStop, formatGroupEnd } from './group-end.ts'
 
 // An all-clear can leave long after one of its subjects came back. This file keeps it from naming one that is down again.
 
@@ -24,6 +24,8 @@ export function withoutRelapses<Member extends ProblemMember>(
   const { record, members } = story
   const { cause, ending } = record
   if (!ending?.isClean) return story
+  const stop = findEndByStop(site, members)
+  if (stop !== undefined) return { record, members: members.filter(({ alert }) => alert === stop) }
   const current = listCurrentAlerts(site, [])
   const relapsed = members.filter(({ alert }) => isDownAgain(site, alert, current)).map(({ alert }) => alert)
   if (relapsed.length === 0) return story

@@ -44,7 +44,7 @@ import {
 } from '../grouping/types.ts'
 import type { ProblemAlert } from '../types.ts'
 import { listAwaitedApplications } from './awaited-applications.ts'
-import { formatGroupEnd } from './group-end.ts'
+import { findEndByStop, formatGroupEnd } from './group-end.ts'
 import { countGuests, findApplicationsBackMs, findOverMs } from './outage-end.ts'
 import { listFrozenGuests } from './problem.ts'
 import { describeFailureCause, describeReboots } from './reboots.ts'
@@ -210,7 +210,8 @@ function describeEnding(
     ]
     return { title: `${host} is back after ${duration}`, lines, isClean: true }
   }
-  const groupTitle = members.length > 1 ? formatGroupEnd(record, members) : undefined
+  const stop = findEndByStop(site, members)
+  const groupTitle = members.length > 1 && stop === undefined ? formatGroupEnd(record, members) : undefined
   if (groupTitle !== undefined) return { title: groupTitle, lines: [], isClean: true }
   const node = findLocalStorageNode(site, cause.labels ?? {})
   const isActiveAgain = findClusterModel(site, cluster)?.storages.some(
@@ -227,7 +228,7 @@ function describeEnding(
     return { title: formatNamesWithState(thawed, 'no longer frozen'), lines: [], isClean: true, namedGuests }
   }
   const resolvedAlerts = resolved.map(({ alert }) => alert)
-  const final = findLeadingDiskAlert(cause, resolvedAlerts) ?? findFinalAlert(members)
+  const final = stop ?? findLeadingDiskAlert(cause, resolvedAlerts) ?? findFinalAlert(members)
   const { title = cause.title, lines } = splitTitle(
     summarizePowerFailure(site, cause) ?? formatAlertText(final?.text ?? ''),
   )

@@ -426,6 +426,8 @@ export type ApplicationStatus = Application & {
   readonly isProvenDown: boolean
   /** For how long its probes have failed since it last answered. A long time in which it was not probed does not count. */
   readonly failedForMs?: number
+  /** Set once it has failed for long without being down. Unlike `failedForMs`, this goes on while it is not probed. */
+  readonly absentSince?: Instant
   readonly relapse?: Relapse
   /** Whether it has answered its last probe. That is also known during a backup, in which its state is not. */
   readonly isAnswering?: boolean
