@@ -184,9 +184,9 @@ test('the answer of an application ends the silence of a VM whose process does n
 test('a frozen process is not stopped while a share that it uses is missing', async () => {
   const site = await openFrozenSite()
   const model = site.parts.model()
-  const share = { ...model.storages[0], storage: 'media', active: false }
+  const share = { ...model.storages[0]!, storage: 'media', active: false }
   const guest = { ...findWeb(site), onboot: true, hostPaths: ['/mnt/pve/media/films'] }
-  const readiness = { runs: {}, nodeRuns: {}, dependencies: getDependencies(site.core.state) }
+  const readiness = { runs: {}, nodeRuns: {}, folders: [], dependencies: getDependencies(site.core.state) }
   const context = { guest, model: { ...model, storages: [share] }, state: site.core.state, readiness }
   expect(checkStorageForStop(context)?.sentence).toContain('media is not active')
 })

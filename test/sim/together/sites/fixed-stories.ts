@@ -1339,4 +1339,56 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [32, 'blackout', '', 7],
     ],
   },
+  'a ring that a mute has withheld is not followed by a second one for the end of that mute': {
+    broke: 'rang again',
+    site: { nodes: '1', watchdog: 'guest', outlets: 'none', subject: 'vm', onPage: true },
+    episodes: [
+      [0, 'console left open', 'photos'],
+      [10.22, 'guest stays hung', 'photos'],
+      [20.7, 'guest muted', 'photos', 60],
+    ],
+  },
+  'a guest that is killed just after its owner’s start does not ring before the journal shows that kill': {
+    broke: 'rang for a repair',
+    site: { nodes: '1', watchdog: 'guest', outlets: 'none', subject: 'vm', restarts: true },
+    episodes: [
+      [0, 'guest stopped', 'photos'],
+      [7, 'guest started at another address', 'photos'],
+      [7.88, 'guest killed', 'photos'],
+      [8.75, 'nas dies'],
+    ],
+  },
+  'a console holds the ring for a frozen process only for half an hour after the application has failed': {
+    broke: 'not rung',
+    site: { nodes: '1', watchdog: 'guest', outlets: 'none', subject: 'vm', restarts: true },
+    episodes: [
+      [0, 'console left open', 'photos'],
+      [10.28, 'guest loops', 'photos', 6],
+      [20.73, 'guest loops', 'photos', 6],
+      [21.57, 'qemu hangs', 'photos'],
+    ],
+  },
+  'the all-clear of several applications says that their guest is stopped': {
+    broke: 'called well',
+    site: {
+      nodes: '3',
+      watchdog: 'guest',
+      outlets: 'none',
+      on: { watchdog: 'pve2' },
+      ha: 'yes',
+      storage: 'nas',
+      subject: 'pihole',
+      restarts: true,
+    },
+    episodes: [
+      [0, 'backup job', 'photos', 25],
+      [10.34, 'application is away', 'photos', 8],
+      [24.34, 'application is away', 'photos', 8],
+      [37.34, 'console opened', 'photos', 12],
+      [38.34, 'application is away', 'photos', 8],
+      [47.16, 'dns dies', 'photos'],
+      [59.91, 'guest stopped', 'photos'],
+      [60.83, 'application is away', 'wiki', 15],
+    ],
+  },
 }

@@ -26,6 +26,8 @@ export type GuestHistory = {
   readonly phases: readonly Phase[]
   readonly starts: readonly Start[]
   readonly furtherDeaths?: readonly FurtherDeath[]
+  /** The ports of its dead applications, at each change. */
+  readonly deadPorts?: readonly { readonly atMs: number; readonly ports: readonly number[] }[]
   readonly consoles: readonly Period[]
   readonly mutes: readonly Period[]
   /** The times in which a choice on the page has held back the ring of its application, or its restart. */

@@ -28,9 +28,10 @@ type Entry = {
   readonly choices: Period[]
   readonly backups: Open<Period>[]
   readonly acknowledgements: Open<Period>[]
-  /** When the guest's process was last seen to have started. */
   readonly furtherDeaths: FurtherDeath[]
+  readonly deadPorts: { readonly atMs: number; readonly ports: readonly number[] }[]
   dead: readonly Application[]
+  /** When the guest's process was last seen to have started. */
   startedMs: number
   isOwnersStartExpected: boolean
   pressedAtMs: number
@@ -139,11 +140,24 @@ export class GuestLog {
   }
 
   historyOf(guest: Guest): GuestHistory {
-    const { phases, starts, furtherDeaths, mutes, choices, backups, acknowledgements } = this.#entryOf(guest)
+    const { phases, starts, furtherDeaths, deadPorts, mutes, choices, backups, acknowledgements } = this.#entryOf(guest)
     const consoles = this.#listConsoles(guest)
     const { name, vmid } = guest
     const isUnderHa = this.#site.cluster.ha.services.some((service) => service.guest === guest.id)
-    return { name, vmid, isUnderHa, phases, starts, furtherDeaths, mutes, choices, backups, acknowledgements, consoles }
+    return {
+      name,
+      vmid,
+      isUnderHa,
+      deadPorts,
+      phases,
+      starts,
+      furtherDeaths,
+      mutes,
+      choices,
+      backups,
+      acknowledgements,
+      consoles,
+    }
   }
 
   #listConsoles(guest: Guest): Period[] {
@@ -158,7 +172,7 @@ export class GuestLog {
   #entryOf(guest: Guest): Entry {
     const entry = this.#entries.get(guest) ?? {
       ...{ phases: [], starts: [], mutes: [], choices: [], backups: [], acknowledgements: [] },
-      ...{ furtherDeaths: [], dead: [] },
+      ...{ furtherDeaths: [], dead: [], deadPorts: [] },
       startedMs: guest.sinceMs,
       isOwnersStartExpected: false,
       pressedAtMs: Number.NEGATIVE_INFINITY,
@@ -192,6 +206,9 @@ export class GuestLog {
         dead.length === guest.applications.length && dead.some(({ protocol }) => protocol === 'dns')
       entry.furtherDeaths.push({ atMs: this.#site.time.nowMs, endsNameServer })
     }
+    const ports = dead.map(({ port }) => port)
+    if (`${ports}` !== `${entry.dead.map(({ port }) => port)}`)
+      entry.deadPorts.push({ atMs: this.#site.time.nowMs, ports })
     entry.dead = dead
   }
 

@@ -119,7 +119,7 @@ export class MessageRules {
   /** An application can fail again before its all-clear. Promise 5 says what that needs beyond the open post. */
   #isStillReported(subject: string, words: RegExp): boolean {
     const isOpen = (post: Arrival) => isUnresolved(post, this.#audience.on(post.channel))
-    const isAbout = ({ message: { title } }: Arrival) => words.test(title) && /application/i.test(title)
+    const isAbout = ({ message: { title } }: Arrival) => words.test(title) && /application|\(port \d/i.test(title)
     return subject.startsWith('the application') && this.#hasPost(0, (post) => isAbout(post) && isOpen(post))
   }
 

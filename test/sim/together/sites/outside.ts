@@ -90,7 +90,7 @@ export function connectChannels(site: Site, audience: Audience): void {
   const { sockets, network } = site
   sockets.replace(process, 'env', { ...process.env, ...SECRETS })
   audience.listen(site)
-  for (const type of ['discord', 'slack', 'telegram']) {
+  for (const type of ['discord', 'slack', 'telegram'] as const) {
     const create = sockets.replace(lookUpDriver(REGISTRIES.channels, type), 'create', async (...args) => {
       const notifier: Notifier = await create(...args)
       const { clock, home } = sockets.current

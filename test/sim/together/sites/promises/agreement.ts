@@ -2,7 +2,7 @@ import { MINUTE_MS } from '../../site.ts'
 import { findOutage, findPhase, type GuestHistory } from '../guest-history.ts'
 import { LAG_MS } from '../statement-rules.ts'
 import type { Faces } from './faces.ts'
-import { findThing, names, type Thing } from './reading.ts'
+import { findThing, names, namesOnlyLivePorts, type Thing } from './reading.ts'
 import type { Breach, GuestRecord } from './record.ts'
 
 // Promise 7: the faces agree.
@@ -137,6 +137,7 @@ function listHistoryClaims({ atMs, history, page }: Faces, guest: GuestHistory):
   const isFollowed = page.titles.slice(1).some((title) => names(title, guest))
   const saysBack = /back after|(?:was|were) down for/.test(newest.sentence)
   if (newest.atMs < outage.fromMs - MINUTE_MS / 2 || isFollowed || !saysBack) return []
+  if (namesOnlyLivePorts(newest.sentence, guest, atMs)) return []
   return [{ face: 'history', thing: findThing(newest.sentence), text: newest.sentence, works: true }]
 }
 

@@ -10,7 +10,7 @@ import {
   type Phase,
 } from '../guest-history.ts'
 import { LAG_MS } from '../statement-rules.ts'
-import { names, readNote, type Statement, worksIn } from './reading.ts'
+import { names, namesOnlyLivePorts, readNote, type Statement, worksIn } from './reading.ts'
 import { type Breach, IN_FLIGHT_MS, type Note, type Reader } from './record.ts'
 
 // Promise 6: the last word is true.
@@ -96,7 +96,7 @@ function listFalseAllClears({ record, notes, guest }: Reader): Breach[] {
       guest.phases.filter(({ condition }) => worksIn(condition, thing) || (thing === 'guest' && condition === 'boots')),
       lately,
     )
-    if (says !== 'well' || hasWorked) return []
+    if (says !== 'well' || hasWorked || namesOnlyLivePorts(title, guest, atMs)) return []
     return { ...breach, kind: 'called well', sentence: `"${title}", but the ${thing} had not worked for three minutes` }
   })
 }

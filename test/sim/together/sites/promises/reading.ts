@@ -1,4 +1,4 @@
-import type { Condition, GuestHistory } from '../guest-history.ts'
+import { type Condition, findPhase, type GuestHistory } from '../guest-history.ts'
 import type { Note } from './record.ts'
 
 // The promises read what a text says about a guest with these functions.
@@ -24,6 +24,14 @@ export const findThing = (text: string): Thing => (APPLICATION_WORDS.test(text) 
 
 export const worksIn = (condition: Condition, thing: Thing) =>
   condition === 'works' || (thing === 'guest' && condition === 'application down')
+
+/** Reports whether a text is only about applications that work, while another one of their guest is dead. */
+export function namesOnlyLivePorts(text: string, guest: GuestHistory, atMs: number): boolean {
+  const named = [...text.matchAll(/\bport (\d+)/gi)].map(([, port]) => Number(port))
+  const { ports = [] } = guest.deadPorts?.findLast((each) => each.atMs <= atMs) ?? {}
+  const isPartlyDown = findPhase(guest, atMs)?.condition === 'application down' && ports.length > 0
+  return isPartlyDown && named.length > 0 && !named.some((port) => ports.includes(port))
+}
 
 export const saysKeepsFailing = (note: Note, guest: Named) =>
   names(`${note.title}\n${note.details}`, guest) && KEEPS_FAILING.test(`${note.title}\n${note.details}`)

@@ -156,5 +156,9 @@ function hasRungEnough(scene: Scene): boolean {
   })
   const firstMs = (rings[0]?.atMs ?? 0) - GROUP_WAIT_MS
   const startCount = guest.starts.filter(({ atMs }) => atMs >= firstMs && atMs <= ring.atMs).length
-  return lacksGround.at(-1) === true && lacksGround.filter(Boolean).length > startCount
+  // A further failure under a mute has its ring at the end of that mute, beside that of the first.
+  const withheld = furtherFailures.filter(
+    ({ fromMs }) => fromMs < firstMs && listWaivers(guest).some((waiver) => contains(waiver, fromMs)),
+  )
+  return lacksGround.at(-1) === true && lacksGround.filter(Boolean).length > startCount + withheld.length
 }
