@@ -67,9 +67,7 @@ function fpingMissing(): State {
 
 const outage = { id: 'outage-1', startedAt: ago(3 * HOUR), verdict: 'down' as const, cycles: 5, wouldCycles: 0 }
 
-/**
- * The test situations by name. The JSON files in this folder are generated from them, and are read as by `plan FILE`.
- */
+/** The test situations by name. Each is exported and read as by `plan FILE`, and its plan is a text file in this folder. */
 export const SITUATIONS: Record<string, State> = {
   'all-well': healthySiteState(),
   'dead-host': dead(),
