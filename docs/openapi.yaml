@@ -3726,7 +3726,7 @@ paths:
                   state:
                     type: string
                     enum: [ off, pending, active, ending, fallback, braked, disarmed, unknown ]
-                    description: docs/node-package.md explains each state
+                    description: see docs/hardware-timer.md
                   name: { description: the timer and its driver; omitted if none was found, type: string }
                   problem: { description: why the node has gone back to softdog, type: string }
                   objection: { description: why the timer cannot be enabled, type: string }

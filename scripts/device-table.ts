@@ -79,7 +79,7 @@ export function renderDeviceTable(files: readonly RecordingFile[]): string {
 
 Generated from \`${FOLDER}\` by \`npm run generate\`; do not edit.
 
-Each row is a file that \`npm test\` replays against its driver. To add your power device or UPS,
+Each row is a file with the answers of one device. To add your power device or UPS,
 [record it](power-devices.md#reporting-a-device).
 
 - **Confirmed by an owner:** the file comes from hardware, and the watchdog has power-cycled a host through that device and seen

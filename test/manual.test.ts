@@ -218,6 +218,18 @@ describe('the first pages of the manual', () => {
   })
 })
 
+describe('the pages for users', () => {
+  const [index = ''] = text('docs/README.md').split('\n## Internals')
+  const pages = [...index.matchAll(/\]\(([\w-]+\.md)/g)].map(([, page]) => `docs/${page}`)
+
+  test('no page for users names a test', () => {
+    // The table of devices links to their recordings, which are data.
+    const namesTest = (page: string) => /\btest\/(?!fixtures\/devices)|\.test\.ts|npm test --/.test(text(page))
+    expect(pages).toContain('docs/limits.md')
+    expect(['README.md', ...pages].filter(namesTest)).toEqual([])
+  })
+})
+
 describe('links to sections', () => {
   test('every link to a section of the manual finds it', () => {
     const pages = globSync(['*.md', 'docs/**/*.md'], { cwd: root })

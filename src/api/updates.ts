@@ -194,7 +194,7 @@ export const hardwareTimerRequest = z.strictObject({
 })
 
 const hardwareTimerSchema = z.object({
-  state: z.enum(TIMER_STATES).describe('docs/node-package.md explains each state'),
+  state: z.enum(TIMER_STATES).describe('see docs/hardware-timer.md'),
   name: z.string().optional().describe('the timer and its driver; omitted if none was found'),
   problem: z.string().optional().describe('why the node has gone back to softdog'),
   objection: z.string().optional().describe('why the timer cannot be enabled'),

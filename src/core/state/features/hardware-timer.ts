@@ -1,4 +1,4 @@
-/** The states that a node reports (docs/node-package.md), and `unknown` if it has not reported for a long time. */
+/** The states that a node reports, and `unknown` if it has not reported for a long time. */
 export const TIMER_STATES = ['off', 'pending', 'active', 'ending', 'fallback', 'braked', 'disarmed', 'unknown'] as const
 
 /** The state of the timer on a node's board, which resets the node when watchdog-mux stops feeding it. */

@@ -6,7 +6,7 @@ import type { World } from '../types.ts'
 import { appendJournal } from './journal.ts'
 import type { Cluster, Node } from './types.ts'
 
-// Simulates the timer on a node's board, and the part of the node package that uses it (docs/node-package.md).
+// Simulates the timer on a node's board, and the part of the node package that uses it (docs/hardware-timer.md).
 
 const RESET_MS = 10_000
 
