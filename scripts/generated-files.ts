@@ -5,6 +5,7 @@ import { generateDeviceTable } from './device-table.ts'
 import { generateDashboardFiles } from './grafana/files.ts'
 import { generateHoldsDoc } from './holds-page.ts'
 import { generatePrometheusRule } from './prometheus-rule.ts'
+import { generateRunbook } from './runbook-facts.ts'
 
 /** Returns the content of every file that `npm run generate` writes, keyed by its path in the repository. */
 export function generateAllFiles(): Readonly<Record<string, string>> {
@@ -13,6 +14,7 @@ export function generateAllFiles(): Readonly<Record<string, string>> {
     ...generatedDocuments(),
     ...generateDashboardFiles(),
     ...generateHoldsDoc(),
+    ...generateRunbook(),
     ...generateDeviceTable(),
     ...generateClusterRules(),
     ...generatePrometheusRule(),

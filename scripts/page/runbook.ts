@@ -4,6 +4,9 @@ import { Marked } from 'marked'
 const MANUAL_NOTE =
   'The manual is in `/usr/share/doc/proxmox-watchdog/docs` if you have installed the package, and in the folder `docs` of the source code.'
 
+/** Matches a comment that has lines of its own. It is meant for those who edit the runbook. */
+const COMMENT = /^<!--.*?-->$/gms
+
 /**
  * Returns the HTML of the runbook. Each alert is a section whose ID is its name in lower case, as on GitHub. The daemon
  * does not serve the other pages of the manual, so a link to one of them gives its title, which `readTitle` returns.
@@ -12,7 +15,7 @@ export function renderRunbook(markdown: string, readTitle: (file: string) => str
   const marked = createConverter(readTitle)
   const renderBlocks = (text: string) => marked.parse(text, { async: false })
   const renderInline = (text: string) => marked.parseInline(text, { async: false })
-  const [introduction = '', ...sections] = markdown.split(/^## /m)
+  const [introduction = '', ...sections] = markdown.replaceAll(COMMENT, '').split(/^## /m)
   const alerts = sections.map((section) => {
     const [name = '', ...body] = section.split('\n')
     return { name: renderInline(name), id: toAnchorId(name), body: body.join('\n') }

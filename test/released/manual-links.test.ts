@@ -10,7 +10,7 @@ import { missingRelease } from './unpack.ts'
 
 const RELEASES = [
   ...['18b7c80', '3772619', '36d511f4', '80be8b0', '3271dc6'],
-  ...['19f03a5', 'ccb64a9', 'c6ecbc5', '40b3091', 'dd55414'],
+  ...['19f03a5', 'ccb64a9', 'c6ecbc5', '40b3091', 'dd55414', 'abb7c6a'],
 ]
 const SHIPPED = ['src', 'bin', 'deploy', 'examples', 'Dockerfile', 'compose.yaml', ':!*.test.ts']
 
@@ -43,4 +43,13 @@ test.for(RELEASES)('every link from release %s to the manual still finds its sec
   const reason = missingRelease(release)
   if (reason !== undefined) skip(reason)
   expect(listLinks([release]).filter(isBroken)).toEqual([])
+})
+
+// Messages build their links from the names of alerts, so a search for links does not find them.
+test.for(RELEASES)('the runbook still has every section that it had in release %s', (release, { skip }) => {
+  const reason = missingRelease(release)
+  if (reason !== undefined) skip(reason)
+  const anchors = listAnchors(findMatches('^## .+', [release], ['docs/runbook.md']).join('\n'))
+  expect(anchors).toContain('proxmoxhostdown')
+  expect(listAnchors(text('docs/runbook.md'))).toEqual(expect.arrayContaining(anchors))
 })

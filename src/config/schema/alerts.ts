@@ -149,7 +149,7 @@ export const alertsSchema = section({
     .array(z.string().min(1))
     .max(MAX_ENTRIES)
     .prefault([])
-    .describe('Names of built-in alerts to disable (docs/codes.md).'),
+    .describe('Names of built-in alerts to disable (docs/runbook.md).'),
   drill: section({
     everyMs: duration(0, MAX_TIMER_MS)
       .prefault('24h')

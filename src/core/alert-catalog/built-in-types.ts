@@ -40,7 +40,7 @@ export type Gravity =
   | {
       readonly severity: 'critical'
       readonly stake: Stake
-      /** For the reference, the case in which availability is at stake after all. See `AlertFacts.isDisruptive`. */
+      /** For the runbook, the case in which availability is at stake after all. See `AlertFacts.isDisruptive`. */
       readonly disruptiveIf?: string
     }
 
@@ -50,7 +50,7 @@ export type Gravity =
  */
 export type FlapDamping = { readonly afterEnds: number; readonly cooldownMs: number }
 
-/** The definition of a built-in alert. The reference documentation is generated from these definitions. */
+/** The definition of a built-in alert. The facts in the runbook are generated from these definitions. */
 export type AlertDefinition = Gravity & {
   readonly about: AlertSubjectKind
   /**

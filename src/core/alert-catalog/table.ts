@@ -16,7 +16,7 @@ export const PREDICTION_ALERTS = {
     about: 'watchdog',
     kind: 'observed',
     means:
-      'In `act` mode, healthy hosts would not be power-cycled if they hung, for a reason that has lasted for `heldAlertAfter`. This is reported once.',
+      'In `act` mode, healthy hosts would not be power-cycled if they hung, for a reason that has lasted for `heldAlertAfter`.',
     // The delays depend on the configuration and on what can be predicted: see what-if/unprotected-alerts.ts.
     forMs: 0,
     keepFiringMs: 0,
@@ -49,8 +49,7 @@ export const DELIVERY_ALERTS = {
     severity: 'warning',
     about: 'channel',
     kind: 'observed',
-    means:
-      'A notification channel is not accepting messages. They stay queued while the watchdog tries the next channel.',
+    means: 'A notification channel has not accepted any messages for 15 minutes.',
     // The alert fires immediately, because a channel is only reported as failing after 15 minutes of failures.
     forMs: 0,
     keepFiringMs: 0,
@@ -72,7 +71,7 @@ export const DELIVERY_ALERTS = {
     stake: 'availability',
     about: 'watchdog',
     kind: 'observed',
-    means: 'The internet connection is down, so no external notification channel is reachable. Messages stay queued.',
+    means: 'The internet connection is down, so no external notification channel is reachable.',
     forMs: 2 * MINUTE_MS,
     keepFiringMs: MINUTE_MS,
     summary: () => 'The internet connection is down: alerts are queued',
@@ -112,7 +111,7 @@ export const INSTANCE_ALERTS = {
     about: 'instance',
     kind: 'observed',
     means:
-      'A watchdog instance cannot use etcd, or no instance is the leader. The affected instance will not turn off any outlets.',
+      'A watchdog instance cannot use etcd, or no instance is the leader. The affected instance will not turn off outlets or shut anything down.',
     forMs: 5 * SECOND_MS,
     keepFiringMs: MINUTE_MS,
     summary: (name) => `Watchdog instance ${name} cannot use etcd`,
@@ -134,7 +133,7 @@ export const INSTANCE_ALERTS = {
     severity: 'warning',
     about: 'watchdog',
     kind: 'observed',
-    means: 'Leadership keeps changing between the watchdog instances.',
+    means: 'The leader of the watchdog instances has changed four times in 30 minutes.',
     forMs: 0,
     keepFiringMs: 0,
     summary: () => 'Leadership keeps changing between the watchdog instances',
@@ -157,7 +156,7 @@ export const INSTANCE_ALERTS = {
     stake: 'protection',
     about: 'node',
     kind: 'observed',
-    means: 'A node’s watchdog device was temporarily disarmed and could not be re-armed in time. Retries continue.',
+    means: 'A node’s watchdog device should have been armed again five minutes ago. The watchdog keeps trying.',
     forMs: 0,
     keepFiringMs: 0,
     summary: (subject, _facts, _labels, onlyNode) => {

@@ -64,7 +64,7 @@ test('the runbook is served as a page without scripts, with a section for every 
   const html = await (await get('/runbook')).text()
   for (const name of Object.keys(BUILT_IN_ALERTS)) expect(html, name).toContain(`id="${name.toLowerCase()}"`)
   for (const [, anchor] of html.matchAll(/href="#([^"]+)"/g)) expect(html, anchor).toContain(`id="${anchor}"`)
-  expect(html.replace(/<(code|pre)>.*?<\/\1>/gs, '')).not.toMatch(/<script|\.md\b|`|\*\*|\]\(/)
+  expect(html.replace(/<(code|pre)>.*?<\/\1>/gs, '')).not.toMatch(/<script|!--|\.md\b|`|\*\*|\]\(/)
   // The runbook is the same on every machine, and many have no sudo.
   expect(html).not.toContain('sudo proxmox-watchdog')
   expect((await get(`/${/href="(assets[^"]+)"/.exec(html)?.[1]}`)).status).toBe(200)
@@ -78,6 +78,17 @@ test('the runbook’s lists, code and links become HTML, and its text stays text
   expect(html.replaceAll('\n', '')).toContain(
     '<section class="card" id="down"><h2>Down</h2><p>Do this:</p><ol><li>Run <code>a &lt;b&gt;</code><strong>now</strong>.</li>' +
       '<li>See <a href="#up">up</a> and guards <em>(manual: “Codes”)</em>.</li></ol></section>',
+  )
+})
+
+test('the runbook shows the facts of an alert as a quote, and omits the comment for its editors', () => {
+  const html = renderRunbook(
+    '# Title\n\n<!-- Generated. -->\n\n## Down\n\n> **Warning.** It is down.\n\nWait.',
+    () => '',
+  )
+  expect(html).not.toContain('Generated')
+  expect(html.replaceAll('\n', '')).toContain(
+    '<h2>Down</h2><blockquote><p><strong>Warning.</strong> It is down.</p></blockquote><p>Wait.</p>',
   )
 })
 

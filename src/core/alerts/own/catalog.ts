@@ -15,7 +15,7 @@ import { SITE_ALERTS } from './site-conditions.ts'
 import { UPDATE_ALERTS } from './update-conditions.ts'
 import { POWER_ALERTS } from './ups-conditions.ts'
 
-/** The alerts that no check declares, in the order of docs/codes.md. */
+/** The alerts that no check declares. */
 const OWN_ALERTS = {
   ...HOST_ALERTS,
   ...OPERATION_ALERTS,

@@ -21,8 +21,7 @@ export const DEVICE_ALERTS = {
   OutletSwitchedByPerson: notice({
     severity: 'warning',
     about: 'outlet',
-    means:
-      'An outlet was switched without a command from the watchdog, for example by its button or by a restart of its device. The watchdog will not switch it back.',
+    means: 'Something other than the watchdog switched an outlet, and the watchdog will not switch it back.',
     events: ['person-switched-on'],
     refine: (_context, { device, outlet }) => ({ subject: `${device}/${outlet}` }),
     find: findManualPowerOffs,
@@ -34,8 +33,7 @@ export const DEVICE_ALERTS = {
     stake: 'availability',
     about: 'host',
     kind: 'condition',
-    means:
-      'The configured outlet may not be the one that powers the host. The host will not be power-cycled until the outlet is verified.',
+    means: 'The configured outlet may not power the host, so automatic power cycles of the host are suspended.',
     forMs: 0,
     keepFiringMs: 0,
     trigger: 'hostRecord',
@@ -87,8 +85,7 @@ export const DEVICE_ALERTS = {
     disruptiveIf: 'the outlet is set to turn off',
     about: 'outlet',
     kind: 'condition',
-    means:
-      'An outlet is locked, is set to turn off automatically, or does not report its state, so it cannot be used to recover its host.',
+    means: 'A power device responds, but a power cycle through this outlet would not work.',
     forMs: 0,
     keepFiringMs: MINUTE,
     trigger: 'faultyOutlet',
@@ -104,7 +101,7 @@ export const DEVICE_ALERTS = {
     stake: 'availability',
     about: 'outlet',
     kind: 'condition',
-    means: 'A power device’s built-in protection has tripped, for example because of overheating or overload.',
+    means: 'A power device’s built-in protection has tripped, because of overheating, an overload or a wrong voltage.',
     forMs: 0,
     keepFiringMs: MINUTE,
     trigger: 'faultyOutlet',
@@ -121,7 +118,8 @@ export const DEVICE_ALERTS = {
     severity: 'warning',
     about: 'outlet',
     kind: 'condition',
-    means: 'A power device is set to leave a host’s outlet off when power returns after an outage.',
+    means:
+      'A power device is set to leave a host’s outlet off, or to follow its wall switch, after the device itself has lost power.',
     forMs: 0,
     keepFiringMs: MINUTE,
     trigger: 'faultyOutlet',

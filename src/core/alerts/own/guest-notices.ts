@@ -20,7 +20,8 @@ export const GUEST_NOTICES = {
   ProxmoxGuestDnsOnlyWarns: notice({
     severity: 'warning',
     about: 'guest',
-    means: 'The DNS of a guest rang before an upgrade of the watchdog, and now only warns or is no longer watched.',
+    means:
+      'Before an upgrade, the DNS of a guest rang because the guest’s other applications did. It now only warns, or is no longer watched.',
     events: ['dns-ring-ended'],
     summary: firstClause,
   }),
@@ -49,14 +50,14 @@ export const GUEST_NOTICES = {
   GuestPatchingFinished: notice({
     severity: 'info',
     about: 'watchdog',
-    means: 'Ansible has patched the guests. The notification includes a summary.',
+    means: 'Ansible has patched the guests.',
     events: ['patching-succeeded'],
     summary: firstClause,
   }),
   GuestPatchingFailed: notice({
     severity: 'warning',
     about: 'watchdog',
-    means: 'Guest patching has stopped. The notification says where it stopped and how to roll back.',
+    means: 'Guest patching stopped at the guest that the message names, and the remaining guests were not patched.',
     events: ['patching-failed'],
     summary: firstClause,
   }),

@@ -138,8 +138,7 @@ export const RECOVERY_ALERTS = {
     stake: 'availability',
     about: 'host',
     kind: 'condition',
-    means:
-      'The power cycle limit has been reached: the watchdog has stopped trying, and an operator must check the host.',
+    means: 'A host is down and has reached its power cycle limit, so the watchdog has stopped trying.',
     forMs: 0,
     keepFiringMs: 0,
     trigger: 'hostRecord',
@@ -163,7 +162,7 @@ export const RECOVERY_ALERTS = {
     about: 'host',
     kind: 'condition',
     means:
-      'The watchdog cannot match a host to a Proxmox node. The host will not be power-cycled automatically until `hosts[].node` is set.',
+      'The watchdog cannot match a host to a Proxmox node. It will not update the host or power-cycle it automatically, even after a power failure.',
     forMs: 10_000,
     keepFiringMs: 0,
     trigger: 'unmatchedHost',

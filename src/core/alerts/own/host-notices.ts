@@ -17,7 +17,7 @@ export const HOST_NOTICES = {
     severity: 'warning',
     about: 'host',
     means:
-      'A host has not come back from its reboot, and will be power-cycled in about three minutes. This notice is dropped in quiet hours, and after the cut.',
+      'A host has not come back from a reboot that it announced, and will be power-cycled in about three minutes. This notice is dropped in quiet hours, and after the cut.',
     events: ['cut-announced'],
     summary: (host) => `${host} is about to be power-cycled`,
   }),
@@ -31,7 +31,7 @@ export const HOST_NOTICES = {
   ProxmoxSwitchedOn: notice({
     severity: 'info',
     about: 'target',
-    means: 'A host or outlet was turned on successfully.',
+    means: 'A host or outlet was turned on, either on request or because a request or power operation ended.',
     events: ['switched-on', 'cycle-done'],
     refine({ previousState }, { code, operation: id, sentence }) {
       const operation = id === undefined ? undefined : previousState.operations[id]
@@ -66,7 +66,7 @@ export const HOST_NOTICES = {
     severity: 'critical',
     stake: 'availability',
     about: 'host',
-    means: 'A node started its guests before their storage was ready.',
+    means: 'A node’s boot gate gave up, so the node started its guests before their storage was ready.',
     events: ['boot-gate-timed-out'],
     summary: (host) => `${host} started its guests before their storage was ready`,
   }),
@@ -110,7 +110,7 @@ export const HOST_NOTICES = {
     severity: 'critical',
     stake: 'availability',
     about: 'host',
-    means: 'A node’s network card hung, and resetting it did not help.',
+    means: 'A node’s network card hung, and either a reset did not help or the reset limit was reached.',
     events: ['network-card-reset-failed'],
     summary: (host) => `${host} could not recover a hung network card`,
   }),

@@ -97,8 +97,7 @@ export const OPERATION_ALERTS = {
     severity: 'emergency',
     about: 'target',
     kind: 'condition',
-    means:
-      'An outlet that the watchdog turned off cannot be turned on, or has been off for too long. Turn it on manually.',
+    means: 'An outlet that the watchdog turned off cannot be turned on, or has been off for too long.',
     forMs: 0,
     keepFiringMs: MINUTE,
     trigger: 'operation',

@@ -63,8 +63,7 @@ export const SITE_ALERTS = {
     stake: 'availability',
     about: 'watchdog',
     kind: 'condition',
-    means:
-      'The watchdog’s saved state was lost: automatic switching is suspended until an operator checks the outlets and runs `proxmox-watchdog resume`.',
+    means: 'The watchdog’s saved state was lost or damaged, so automatic switching is suspended.',
     forMs: 0,
     keepFiringMs: 0,
     trigger: 'meta',
@@ -135,7 +134,8 @@ export const SITE_ALERTS = {
     severity: 'warning',
     about: 'watchdog',
     kind: 'raised',
-    means: 'The HTTP server is unavailable, so metrics and webhooks do not work. Monitoring and recovery continue.',
+    means:
+      'The HTTP port or the control socket cannot be opened. Without the port, metrics and webhooks do not work. Monitoring and recovery continue.',
     forMs: MINUTE,
     keepFiringMs: MINUTE,
     onEvent(_context, { code, sentence }) {

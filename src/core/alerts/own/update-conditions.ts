@@ -38,7 +38,8 @@ export const UPDATE_ALERTS = {
   ProxmoxRecoveryTestEnded: notice({
     severity: 'info',
     about: 'host',
-    means: 'A host recovery test or outlet test has finished. The severity is warning if the test did not pass.',
+    means:
+      'A recovery, load or outlet test has finished. The severity is warning if the test did not pass, or a guest could not be moved back.',
     events: ['proof-ended'],
     refine: warnIfEventDoes,
     summary: firstClause,
@@ -46,7 +47,8 @@ export const UPDATE_ALERTS = {
   UpdateEnded: notice({
     severity: 'info',
     about: 'watchdog',
-    means: 'A rolling update has ended. The notification lists the result for each host.',
+    means:
+      'A rolling update has ended. The report lists the result for each host, changed configuration files, and guests that stayed on another node.',
     events: ['update-ended'],
     refine: warnIfEventDoes,
     summary: firstClause,

@@ -104,7 +104,7 @@ export type Finding = {
 export type CheckAlert<Context = ClusterContext> = Gravity & {
   /** The kind of subject, or a label name for each part of the subject, such as `['node', 'pool']` for `pve1/tank`. */
   readonly subjectKind: ClusterSubjectKind | 'cluster' | readonly string[]
-  /** The description of the alert in the reference documentation. */
+  /** The description of the alert in the runbook and in its Prometheus rule. */
   readonly description: string
   /** The first step for the operator, as a full sentence. */
   readonly firstStep: Words
