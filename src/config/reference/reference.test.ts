@@ -60,9 +60,10 @@ function isDocumented(key: Key): boolean {
   const [name, parent] = key.path.toReversed()
   if (parent === 'probes') return sections.has(`Probe ${name}`)
   if (rowOf(key) !== undefined) return true
-  // The alternatives of a secret or of `tls` have one key each, and appear in the type column of their parent.
+  // The alternatives of a secret or of `tls` have one key each, and are described with the type of their parent.
   const type = rowOf({ ...key, path: key.path.slice(0, -1) })?.split(' | ')[1] ?? ''
-  return type.includes(`{ ${name}: `) || (type.includes('secret') && (name === 'env' || name === 'file'))
+  const description = type.includes('(#certificates)') ? (sections.get('Certificates') ?? '') : type
+  return description.includes(`{ ${name}: `) || (type.includes('secret') && (name === 'env' || name === 'file'))
 }
 
 test('the configuration reference has every key of the schema, in the section of its parent', () => {

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { tlsSchema } from '../../io/tls/pinning.ts'
 import { ENVIRONMENT_VARIABLES } from '../environment/variables.ts'
 import { configurationJsonSchema, type JsonSchema } from '../json-schema.ts'
 import type { Registries } from '../registry.ts'
@@ -19,6 +20,8 @@ export function renderReference(registries: Registries): string {
       renderKeySections([name], section, new Map()),
     ),
     ...renderProbeSections(schema, registries),
+    '## Certificates',
+    `${tlsSchema().description}`,
     ...renderEnvironmentSection(),
   ]
   return `${parts.join('\n\n')}\n`
@@ -55,8 +58,8 @@ function renderKeySections(
 ): string[] {
   // Probes are skipped here because they are documented once, in a section of their own.
   const variants = path.at(-1) === 'probes' ? [] : findObjectSchemas(schema)
-  // Do not render a separate section for a union such as `tls`, whose members each have a single key. The parent table
-  // describes such a union.
+  // Do not render a separate section for a union such as `tls`, whose members each have a single key. Its type in the
+  // parent table describes such a union.
   const isInline =
     variants.length > 1 && variants.every((variant) => Object.keys(variant.properties ?? {}).length === 1)
   if (variants.length === 0 || isInline) return []
@@ -73,18 +76,11 @@ function renderKeySections(
     )
     return [heading, ...introduction, keys, ...nestedSections]
   }
-  const description = path.length === 1 && schema.description !== undefined ? [schema.description] : []
   const [first = {}] = variants
-  if (variants.length === 1)
-    return renderSection(first, kind, ...description, ...(schema.items ? ['Each entry has these keys:'] : []))
+  if (variants.length === 1) return renderSection(first, kind, ...(schema.items ? ['Each entry has these keys:'] : []))
   const { tag, shared, kinds } = splitByKind(variants)
   return [
-    ...renderSection(
-      shared,
-      kind,
-      ...description,
-      `Each entry has these keys, plus the keys specific to its \`${tag}\`:`,
-    ),
+    ...renderSection(shared, kind, `Each entry has these keys, plus the keys specific to its \`${tag}\`:`),
     ...kinds.flatMap(([name, kindSchema]) => renderSection(kindSchema, name)),
   ]
 }

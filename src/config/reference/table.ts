@@ -6,7 +6,7 @@ export function renderKeyTable(schema: JsonSchema): string {
     `\`${key}\``,
     describeType(property),
     describeDefault(property, schema.required?.includes(key) ?? false),
-    property.description ?? '',
+    isCertificateCheck(property) ? 'How the certificate is checked.' : (property.description ?? ''),
   ])
   return renderMarkdownTable(['Key', 'Type', 'Default', 'Meaning'], rows)
 }
@@ -36,6 +36,7 @@ function describeType(schema: JsonSchema): string {
   if (schema.const !== undefined) return `\`${schema.const}\``
   if (schema.enum !== undefined) return schema.enum.map((value) => `\`${value}\``).join(' or ')
   if (isSecret(schema)) return 'secret'
+  if (isCertificateCheck(schema)) return '[certificate check](#certificates)'
   const variants = schema.anyOf ?? schema.oneOf
   if (variants !== undefined) return [...new Set(variants.map(describeType))].join(' or ')
   const type = Array.isArray(schema.type) ? schema.type.find((name) => name !== 'null') : schema.type
@@ -67,8 +68,18 @@ export function isDuration({ type, pattern }: JsonSchema): boolean {
 }
 
 export function isSecret(schema: JsonSchema): boolean {
+  return isChoiceOfKeys(schema, ['env', 'file'])
+}
+
+/** Many sections have this type as their key `tls`, so the reference describes it once. */
+function isCertificateCheck(schema: JsonSchema): boolean {
+  return isChoiceOfKeys(schema, ['verify', 'ca', 'fingerprint'])
+}
+
+/** Reports whether the schema is a union of maps, each of which has exactly one of these keys. */
+function isChoiceOfKeys(schema: JsonSchema, names: readonly string[]): boolean {
   const keys = schema.anyOf?.map((variant) => Object.keys(variant.properties ?? {}).join())
-  return keys !== undefined && keys.length === 2 && keys.includes('env') && keys.includes('file')
+  return keys?.length === names.length && names.every((name) => keys.includes(name))
 }
 
 function describeRange({ minimum, maximum }: JsonSchema): string {
