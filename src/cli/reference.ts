@@ -99,5 +99,5 @@ function optionRows(options: readonly Option[]): string[] {
 }
 
 function toSentence(text: string): string {
-  return `${text.slice(0, 1).toUpperCase()}${text.slice(1)}.`
+  return `${text.slice(0, 1).toUpperCase()}${text.slice(1)}${text.endsWith('?') ? '' : '.'}`
 }
