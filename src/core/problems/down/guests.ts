@@ -4,7 +4,9 @@ import type { GuestAssessment } from '../../assessment/types.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
 import { wasRunningOn } from '../../cluster/guest-runs.ts'
 import { isSilenced } from '../../cluster/guest-state.ts'
+import { findOwnersStart } from '../../cluster/guest-tasks.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
+import { toWallMs } from '../../cluster/node-times.ts'
 import { getDependencies, isWatchdogGuest } from '../../dependencies/queries.ts'
 import { isGuestPending } from '../../queries/plan-progress.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
@@ -138,14 +140,17 @@ function observeGuest(assessed: AssessedGuest, key: string, host: string, eviden
 /** The owner who was woken for a stopped guest may start it and go back to bed, so that start gets a time of its own. */
 function followRetry(
   known: DownRecord,
-  { condition, wait }: AssessedGuest,
-  { site, reports }: Evidence,
+  { guest, condition, wait }: AssessedGuest,
+  { site, context: { model }, reports }: Evidence,
 ): DownRecord['retry'] {
   if (condition === 'stopped') return known.woken.length > 0 && reports.length > 0 ? {} : undefined
   if (known.retry === undefined || wait === undefined) return known.retry
   const latestMs = site.now.wallMs + START_MS
+  // The stop before a further start can fall between two polls, so that only the start's task shows it.
+  const start = findOwnersStart(guest, model)
+  const earliestMs = start === undefined ? 0 : toWallMs(model, start.node, start.startS) + START_MS
   // The clock may have been set back.
-  return { deadlineMs: Math.min(known.retry.deadlineMs ?? latestMs, latestMs) }
+  return { deadlineMs: Math.min(Math.max(known.retry.deadlineMs ?? latestMs, earliestMs), latestMs) }
 }
 
 function isStoppedByPlan({ id }: GuestModel, { site, context }: Evidence): boolean {

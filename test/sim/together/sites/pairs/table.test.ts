@@ -14,6 +14,7 @@ const ALWAYS_PLAYED = [
   'vm: crash-thrice',
   'vm: hangs',
   'vm: stop-7 @7.5 io-error',
+  'container: crash-thrice @10.2 crash-sticks',
 ]
 
 const stories = listPairs()
