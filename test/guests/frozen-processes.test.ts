@@ -186,9 +186,11 @@ test('a frozen process is not stopped while a share that it uses is missing', as
   const model = site.parts.model()
   const share = { ...model.storages[0]!, storage: 'media', active: false }
   const guest = { ...findWeb(site), onboot: true, hostPaths: ['/mnt/pve/media/films'] }
-  const readiness = { runs: {}, nodeRuns: {}, folders: [], dependencies: getDependencies(site.core.state) }
+  const folders = [{ storage: 'media', path: '/mnt/pve/media', isMount: true }]
+  const readiness = { runs: {}, nodeRuns: {}, folders, dependencies: getDependencies(site.core.state) }
   const context = { guest, model: { ...model, storages: [share] }, state: site.core.state, readiness }
   expect(checkStorageForStop(context)?.sentence).toContain('media is not active')
+  expect(checkStorageForStop({ ...context, guest: { ...guest, hostPaths: undefined } })).toBeUndefined()
 })
 
 test('a frozen process is not stopped if a change becomes pending just before the final check', async () => {
