@@ -18,6 +18,7 @@ const OTHER_SITE_KEYS = [
   'runsIn',
   'gauge',
   'ring',
+  'onPage',
 ]
 const siteSchema = z.strictObject({
   ...Object.fromEntries(Object.entries(VARIANTS).map(([trait, weights]) => [trait, z.enum(Object.keys(weights))])),
