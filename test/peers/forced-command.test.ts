@@ -128,8 +128,10 @@ describe.skipIf(reason)('forced commands on real SSH servers', () => {
     ['OpenSSH', 'free', true, /is restricted to a forced command/],
     ['ForceCommand', 'free', true, /is restricted to a forced command/],
     ['Dropbear', 'forced', true, /is restricted to a forced command/],
-    ['Dropbear', 'forced', undefined, /does not report.*`forcedCommand`/],
-    ['Dropbear', 'free', undefined, /does not report.*`forcedCommand`/],
+    ['OpenSSH', 'free', undefined, /was not checked.*`forcedCommand: false`/],
+    ['ForceCommand', 'free', undefined, /was not checked.*`forcedCommand: false`/],
+    ['Dropbear', 'forced', undefined, /was not checked.*`forcedCommand: false`/],
+    ['Dropbear', 'free', undefined, /was not checked.*`forcedCommand: false`/],
   ])(
     'with %s, the key %s and forcedCommand %s, only the login is tested, and the shutdown works',
     async (server, key, forcedCommand, limitation) => {
@@ -147,8 +149,8 @@ describe.skipIf(reason)('forced commands on real SSH servers', () => {
   })
 
   test.each<[Server, string, boolean | undefined]>([
-    ['OpenSSH', 'free', undefined],
-    ['OpenSSH', 'free-cert', undefined],
+    ['OpenSSH', 'free', false],
+    ['OpenSSH', 'free-cert', false],
     ['Dropbear', 'free', false],
   ])(
     'with %s, the key %s and forcedCommand %s, the shutdown command is checked',
@@ -159,12 +161,13 @@ describe.skipIf(reason)('forced commands on real SSH servers', () => {
     },
   )
 
-  test('a ForceCommand that is not declared is run by one test only, which names the setting', async () => {
-    const shell = nas('ForceCommand', 'free')
-    const failure = { ok: false, sentence: expect.stringMatching(/ForceCommand.*`forcedCommand`/) }
+  test('a ForceCommand that the configuration denies is run by one test only, which names the setting', async () => {
+    const shell = nas('ForceCommand', 'free', false)
+    const failure = { ok: false, sentence: expect.stringMatching(/ForceCommand.*`forcedCommand: true`/) }
     expect([await shell.testLogin(), await shell.testLogin()]).toMatchObject([failure, failure])
     expect(countShutdowns()).toBe(1)
-    expect(await shell.shutDown()).toMatchObject({ ok: true })
+    await shell.shutDown()
+    expect(countShutdowns()).toBe(2)
   })
 
   test('a login without a session still reports a rejected key and a closed port, without the debug log', async () => {

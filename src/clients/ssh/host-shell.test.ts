@@ -22,7 +22,7 @@ function open(command: string[], rules?: string, uid = 1000) {
   )
   const files = { keyFile: '/dev/null', knownHostsFile: join(node.root, 'known_hosts') }
   const settings = { ...files, user: 'admin', port: 22, addresses: { nas: '127.0.0.1' }, sudo: rules !== undefined }
-  const shell = createHostShell('nas', { ...settings, command }, { program: node.ssh })
+  const shell = createHostShell('nas', { ...settings, command, forcedCommand: false }, { program: node.ssh })
   return {
     shell,
     program: join(node.root, 'bin', 'power-down'),

@@ -17,7 +17,7 @@ const TIMEOUT_MS = 25_000
 const LIMITATIONS = {
   yes: 'The SSH login works. It is restricted to a forced command, and only a real shutdown can show that this command shuts the host down.',
   unknown:
-    'The SSH login works, but the shutdown command was not checked: the server does not report whether the key is restricted to a forced command, which a check would run. Set `forcedCommand` to true or false in the host’s `ssh`.',
+    'The SSH login works, but the shutdown command was not checked, because a server with a forced command would run that instead. If this login has an ordinary shell, set `forcedCommand: false` in the host’s `ssh`, and otherwise `forcedCommand: true`.',
 } as const
 
 /** Creates the shell of a host that has its own SSH settings. It needs only a POSIX shell on that host. */
@@ -40,13 +40,16 @@ export function createHostShell(
     async testLogin(signal) {
       const login = await logIn(settings, host, { program, timeoutMs: TIMEOUT_MS, signal })
       if (!login.ok) return login
-      if (login.forcedCommand !== 'no') return { ok: true, limitation: LIMITATIONS[login.forcedCommand] }
+      if (login.forcedCommand === 'yes') return { ok: true, limitation: LIMITATIONS.yes }
+      // This login exists to shut the host down, and sshd reveals `ForceCommand` only by running it (session.c,
+      // `do_exec`). An unrestricted key therefore does not make a session safe; only the owner can say that it is.
+      if (forcedCommand !== false) return { ok: true, limitation: LIMITATIONS.unknown }
       if (hiddenCommand !== undefined) return hiddenCommand
       const outcome = await run(sudo ? `[ -z "$sudo" ] || {\n${SUDO_TEST}\n}` : '', signal)
       if (outcome.ok) return { ok: true }
       // A forced `poweroff` either exits without running the script, or ends the connection.
       const mayBeForced = outcome.code === 'malformed-answer' || outcome.code === 'unreachable'
-      if (mayBeForced && forcedCommand === undefined) hiddenCommand = hiddenCommandFailure(host)
+      if (mayBeForced) hiddenCommand = hiddenCommandFailure(host)
       return hiddenCommand ?? outcome
     },
     async shutDown(signal) {
@@ -60,7 +63,7 @@ export function createHostShell(
 }
 
 function hiddenCommandFailure(host: string): ShellFailure {
-  const sentence = `${host} accepted the login but did not finish the test. Its server may have run a forced command instead, such as \`ForceCommand\` in sshd_config, so the test is not repeated until a reload. Set \`forcedCommand\` to true or false in the host’s \`ssh\`.`
+  const sentence = `${host} accepted the login but did not finish the test. Its server may have run a forced command instead, such as \`ForceCommand\` in sshd_config, so the test is not repeated until a reload. If it has such a command, set \`forcedCommand: true\` in the host’s \`ssh\`.`
   return { ok: false, code: 'malformed-answer', sentence, mayHaveRun: true }
 }
 

@@ -21,6 +21,7 @@ const SETTING_RULES: readonly RiskRule[] = [
   hosts.referenceIsHostRisk,
   hosts.runsOnProtectedHostRisk,
   ups.upsWithoutHostsRisk,
+  ups.uncheckedShutdownRisk,
   pair.etcdShutdownRisk,
   hosts.sharedAddressRisk,
   hosts.mistypedAddressRisk,

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { REGISTRIES } from '../../app/registry.ts'
 import { parseConfiguration } from '../load.ts'
+import { findConfigurationRisks } from './risks.ts'
 import { ownShutdownRisk } from './ups.ts'
 
 const DEFAULT_SITE = `
@@ -32,4 +33,21 @@ test('a watchdog that outlasts the plan is not warned', () => {
   expect(warningsFor(`${DEFAULT_SITE}runsIn: 105`)).toEqual([])
   expect(warningsFor(`${SITE}runsIn: none`, { guest: 'container' })).toEqual([])
   expect(warningsFor(`${SITE.replace(/ups:.*/s, '')}runsIn: 105`)).toEqual([])
+})
+
+test.each([
+  ['', [['nas']]],
+  [', forcedCommand: false', []],
+  [', forcedCommand: true', []],
+])('a NAS whose `ssh` ends in %j leaves the shutdown commands of %j unchecked', (setting, subjects) => {
+  const text = `
+hosts: [{ name: nas, address: 10.0.0.1 }]
+ups:
+  units: [{ name: rack, server: 10.0.0.9 }]
+  hosts: [{ host: nas, units: [rack], ssh: { keyFile: /key${setting} } }]
+`
+  const loaded = parseConfiguration({ file: 'a.yaml', text, env: {} }, REGISTRIES)
+  if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
+  const risks = findConfigurationRisks(loaded.configuration).filter(({ code }) => code === 'shutdown-unchecked')
+  expect(risks.map((risk) => risk.subjects)).toEqual(subjects)
 })

@@ -30,6 +30,17 @@ export const noShutdownMethodRisk: RiskRule = ({ ups }) => {
   ]
 }
 
+/** Warns about hosts whose login test opens no session, because the owner has not said whether that is safe. */
+export const uncheckedShutdownRisk: RiskRule = ({ ups }) => {
+  const usesSsh = (name: string) => ups?.policy.hosts.find(({ host }) => host === name)?.shutdownBy.includes('ssh')
+  const subjects = (ups?.logins ?? [])
+    .filter(({ host, forcedCommand }) => forcedCommand === undefined && usesSsh(host))
+    .map(({ host }) => host)
+  if (subjects.length === 0) return []
+  const sentence = `Only the SSH login of ${formatTruncatedList(subjects)} is tested, so a missing shutdown command or sudo rule would not be noticed before a power failure.`
+  return [createRisk('shutdown-unchecked', sentence, { subjects })]
+}
+
 /**
  * Warns about hosts that cannot be started after a power failure. It uses the same logic as the `ups plan` command, but
  * cannot fetch the nodes' MAC addresses from Proxmox.

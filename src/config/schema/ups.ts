@@ -60,7 +60,7 @@ const hostSshSchema = section({
     .boolean()
     .optional()
     .describe(
-      'Whether the SSH server runs a fixed command, such as `poweroff`, for this login. If true, a session is opened only to shut the host down. Set it to true if you use `ForceCommand`, which cannot be detected. Default: what the server reports about the key; if it reports nothing, only the login is tested.',
+      'Whether the SSH server runs a fixed command, such as `poweroff`, for this login. If false, the daily test also checks `command` and sudo. Otherwise it only logs in, which runs nothing.',
     ),
 })
   .optional()

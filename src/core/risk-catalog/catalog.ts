@@ -159,6 +159,11 @@ export const RISK_CATALOG = {
         'For a Proxmox node, configure its API under `proxmox`, with `ssh` as a fallback in case the API refuses the shutdown. For a NAS or any other host, add `ssh` to its entry under `ups.hosts`.',
     },
     'login-failed': { severity: 'critical', command: 'ups rehearse' },
+    'shutdown-unchecked': {
+      severity: 'warning',
+      remedy:
+        'In the host’s `ssh` under `ups.hosts`, set `forcedCommand: false` if the login has an ordinary shell, or `forcedCommand: true` if every session shuts the host down.',
+    },
     'too-short': { severity: 'critical', remedy: 'Take load off the UPS, or replace its battery.' },
     'off-delay-short': { severity: 'warning' },
     'no-alert-on-battery': { severity: 'warning', isLimit: true },
