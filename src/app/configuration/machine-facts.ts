@@ -56,12 +56,24 @@ function isMissing(file: string): boolean {
 
 /**
  * Detects whether this machine looks like a Proxmox guest: an LXC container, according to systemd, or a virtual machine
- * whose DMI system vendor is QEMU. Docker hides an LXC container around it, but not the kernel of the Proxmox node.
+ * of QEMU. Docker hides an LXC container around it, but not the kernel of the Proxmox node.
  */
 export function detectGuestType(): MachineFacts['guest'] {
   if (readTextFile('/run/systemd/container') === 'lxc') return 'container'
-  if (readTextFile('/sys/class/dmi/id/sys_vendor') === 'QEMU') return 'virtual machine'
+  if (isVirtualMachine()) return 'virtual machine'
   return isApplicationContainer() && release().endsWith('-pve') ? 'container' : undefined
+}
+
+/**
+ * A VM's `smbios1` can replace the system vendor, but not the chassis vendor (QEMU, hw/smbios/smbios.c). Rented servers,
+ * such as Hetzner's, look the same, so such a VM counts only if it has Proxmox's UEFI or its prefix for MAC addresses.
+ */
+function isVirtualMachine(): boolean {
+  const readDmi = (field: string) => readTextFile(`/sys/class/dmi/id/${field}`)
+  if (readDmi('sys_vendor') === 'QEMU') return true
+  if (readDmi('chassis_vendor') !== 'QEMU') return false
+  if (readDmi('bios_vendor')?.startsWith('Proxmox')) return true
+  return Object.values(networkInterfaces()).some((entries) => entries?.some(({ mac }) => mac.startsWith('bc:24:11:')))
 }
 
 /** Returns the innermost container in which this process runs. */
