@@ -159,7 +159,7 @@ export const alertsSchema = section({
     atMinute: timeOfDay()
       .optional()
       .describe(
-        'The time of day for the test alert, such as `"09:00"`. If unset, each test runs one interval (`every`) after the previous test.',
+        'The time of day for the test alert, such as `"09:00"`. If unset, each test runs one interval (`every`) after the previous one, and waits for the end of quiet hours if that interval is at least a day.',
       ),
   })
     .prefault({})

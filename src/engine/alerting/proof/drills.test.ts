@@ -163,6 +163,35 @@ describe('scheduled drills', () => {
     await bench.stop()
   })
 
+  const quietHours = { fromMinute: 22 * 60, toMinute: 7 * 60 }
+
+  test.each([
+    ['a daily drill waits for the end of quiet hours', DAILY, [7, 7]],
+    ['a drill keeps a configured time in quiet hours', { ...DAILY, atMinute: 23 * 60 }, [23, 23]],
+    ['frequent drills go on in quiet hours, or the heartbeat would fail', { everyMs: 14 * HOUR }, [12, 2, 16, 6, 20]],
+  ])('%s', async (_title, drill, expectedHours) => {
+    // The test clock starts at 22:30.
+    const bench = await new AlertHarness({ drill, policy: { quietHours } }).start()
+    const hours: number[] = []
+    bench.channel('chat').respond = () => void hours.push(Math.floor(bench.wallMs / HOUR) % 24)
+    await bench.advance(71 * HOUR)
+    expect(hours).toEqual(expectedHours)
+    await bench.stop()
+  })
+
+  test('new quiet hours move the drill that is already scheduled, and with it the time that is reported', async () => {
+    const bench = await new AlertHarness({ drill: DAILY }).start()
+    await bench.advance(HOUR)
+    const channels = [...bench.channels.values()]
+    bench.path.reconfigure({ policy: { ...bench.policy, quietHours }, channels, drill: DAILY })
+    await bench.advance(31 * HOUR)
+    expect(bench.channel('chat').acceptedMessages).toHaveLength(0)
+    expect(bench.path.status().drillDueAtMs).toBe(bench.wallMs + 30 * MINUTE)
+    await bench.advance(HOUR)
+    expect(bench.channel('chat').acceptedMessages).toHaveLength(1)
+    await bench.stop()
+  })
+
   test('a reload changes or stops the drill schedule', async () => {
     const bench = await new AlertHarness({ drill: { everyMs: 240 * HOUR } }).start()
     await bench.advance(HOUR)

@@ -1,7 +1,7 @@
 import type { AlertUpdate } from '../../../core/alert-catalog/types.ts'
 import { composeTestMessage, toTestRing } from '../../../core/alerts/delivery/compose.ts'
 import { retryBackoffMs } from '../../../core/alerts/delivery/outcome.ts'
-import { nextTimeOfDayMs } from '../../../core/alerts/routing/routing.ts'
+import { isDeferredByQuietHours, nextTimeOfDayMs } from '../../../core/alerts/routing/routing.ts'
 import { formatDurationText, formatList } from '../../../core/format.ts'
 import { markNewRing } from '../../../core/problems/posting/ring-modes.ts'
 import { DAY_MS, HOUR_MS } from '../../../core/time.ts'
@@ -145,11 +145,28 @@ export class DrillRunner {
     const settings = this.#settings
     if (settings === undefined || this.#channels(undefined).length === 0) return undefined
     const { dueMs } = this.#storedState
-    const latestAllowedMs = nowMs + settings.everyMs + (settings.atMinute === undefined ? 0 : DAY_MS)
-    if (dueMs !== undefined && dueMs <= latestAllowedMs) return dueMs
-    const next = this.#nextDrillMs(settings, nowMs)
-    this.#saveState({ ...this.#storedState, dueMs: next })
+    const mayBeLater = settings.atMinute !== undefined || this.#getQuietHours(settings) !== undefined
+    const isKept = dueMs !== undefined && dueMs <= nowMs + settings.everyMs + (mayBeLater ? DAY_MS : 0)
+    // An overdue drill does not wait for the morning, because the heartbeat may already fail for the lack of it.
+    if (isKept && dueMs <= nowMs) return dueMs
+    const next = isKept ? this.#skipQuietHours(settings, dueMs) : this.#nextDrillMs(settings, nowMs)
+    if (next !== dueMs) this.#saveState({ ...this.#storedState, dueMs: next })
     return next
+  }
+
+  /**
+   * Returns the quiet hours that drills avoid, because some channels have no silent messages. The heartbeat allows a
+   * drill to be one interval late, so only an interval of at least a day can afford the wait.
+   */
+  #getQuietHours({ everyMs, atMinute }: DrillSettings) {
+    return atMinute === undefined && everyMs >= DAY_MS ? this.#deps.setup().policy.quietHours : undefined
+  }
+
+  #skipQuietHours(settings: DrillSettings, dueMs: number): number {
+    const hours = this.#getQuietHours(settings)
+    if (hours === undefined) return dueMs
+    const minute = this.#deps.setup().getQuietHoursMinuteOfDay(dueMs)
+    return isDeferredByQuietHours(hours, 'info', minute) ? nextTimeOfDayMs(hours.toMinute, minute, dueMs) : dueMs
   }
 
   /** Returns the time at which a failed drill is repeated, or undefined if there is none or drills are disabled. */
@@ -160,8 +177,9 @@ export class DrillRunner {
     return repeatMs > nowMs + REPEAT_INTERVAL_MS ? nowMs : repeatMs
   }
 
-  #nextDrillMs({ everyMs, atMinute }: DrillSettings, nowMs: number): number {
-    if (atMinute === undefined) return nowMs + everyMs
+  #nextDrillMs(settings: DrillSettings, nowMs: number): number {
+    const { everyMs, atMinute } = settings
+    if (atMinute === undefined) return this.#skipQuietHours(settings, nowMs + everyMs)
     // The drill runs at a fixed time of day. Pick the day on which that time is closest to `nowMs + everyMs`, by
     // starting the search half a day early.
     const earliestMs = nowMs + Math.max(0, everyMs - DAY_MS / 2)
