@@ -56,7 +56,8 @@ test.each([
 })
 
 test.each([
-  ['BST', 'Asia/Dhaka (Bangladesh Standard Time)'],
+  ['Japan', 'Asia/Tokyo (Japan Standard Time)'],
+  ['utc', 'in UTC'],
   ['europe/berlin', 'Europe/Berlin (Central European Time)'],
   ['Asia/Kolkata', 'Asia/Kolkata (India Standard Time)'],
   ['Etc/GMT+2', 'Etc/GMT+2 (GMT-02:00)'],
@@ -64,7 +65,7 @@ test.each([
   const site = await openSite(CONFIG)
   const { output } = await site.setup('notifications', { quietHours: `22:00-07:00 ${zone}`, yes: true })
   expect(output).toContain(name)
-  expect(output.includes('is taken to mean')).toBe(zone === 'BST')
+  expect(output.includes('is taken to mean')).toBe(zone === 'Japan')
 })
 
 test.each([
@@ -75,6 +76,9 @@ test.each([
   ['0-24', 'another time'],
   ['7:00-07:00', 'another time'],
   ['22:00-07:00 Berlin', 'not a time zone'],
+  ['22-7 BST', 'BST is an abbreviation'],
+  ['22-7 est', 'est is an abbreviation'],
+  ['22-7 GMT', 'GMT is an abbreviation'],
 ])('--quiet-hours %s is refused with a reason', async (quietHours, reason) => {
   const site = await openSite(CONFIG)
   const result = await site.setup('notifications', { quietHours, yes: true })

@@ -11,6 +11,8 @@ const TIME = String.raw`[\d:]+(?:\s*[ap]\.?m\.?)?`
 const HOURS_PATTERN = new RegExp(String.raw`^(${TIME})\s*[-–]\s*(${TIME})(?:\s+(\S+))?$`, 'i')
 /** Matches a time that could be in either half of the day for someone who uses am and pm. */
 const AMBIGUOUS_TIME_PATTERN = /^(?:[1-9]|1[0-2])(?::\d\d)?$/
+/** ICU accepts these, but takes BST for Bangladesh, and gives EST and GMT no summer time. */
+const ZONE_ABBREVIATION_PATTERN = /^(?!utc)[a-z]{3}$/i
 
 /** The quiet hours as the configuration file has them. */
 export type WrittenHours = { readonly from: string; readonly to: string; readonly timeZone?: string }
@@ -31,6 +33,8 @@ export function parseQuietHours(
   if (computeLengthMs({ from, to }) === 0) return refuse('They must end at another time than they begin.')
   if (zone === undefined) return { ok: true, hours: { from, to } }
   if (!timeZone().safeParse(zone).success) return refuse(`${zone} is not a time zone name such as Europe/Berlin.`)
+  if (ZONE_ABBREVIATION_PATTERN.test(zone))
+    return refuse(`${zone} is an abbreviation. Write your time zone’s name after the times, as in 22-7 Europe/London.`)
   const hours = { from, to, timeZone: resolveZone(zone) }
   if (hours.timeZone.toLowerCase() === zone.toLowerCase()) return { ok: true, hours }
   const warning = `${zone} is taken to mean ${hours.timeZone}. If that is not your time zone, set the quiet hours again with a name such as Europe/London.`
