@@ -1,16 +1,24 @@
 # shellcheck shell=sh
-# Parses interfaces(5). It avoids ifquery, which would start Python twice a minute and may be missing on Proxmox VE 7.
+# Parses interfaces(5). It avoids ifquery, which would start Python for each check and may be missing on Proxmox VE 7.
 
-# Prints the path of the file and of the files that it includes, to a depth of four.
-interfaces_files() (
-  file=${1:-/etc/network/interfaces} depth=${2:-0}
-  if [ ! -f "$file" ] || [ "$depth" -gt 4 ]; then return 0; fi
-  printf '%s\n' "$file"
-  awk '$1 == "source" { print $2 } $1 == "source-directory" { print $2 "/*" }' "$file" | while read -r pattern; do
-    case $pattern in /*) ;; *) pattern=${file%/*}/$pattern ;; esac
-    for included in $pattern; do interfaces_files "$included" $((depth + 1)); done
-  done
-)
+# Prints the path of the file and of the files that it includes, to a depth of four. It sets `interfaces_patterns` to the
+# patterns that it has expanded, which may match further files later.
+interfaces_files() {
+  interfaces_patterns=/etc/network/interfaces
+  included_files /etc/network/interfaces 0
+}
+
+# The arguments are FILE DEPTH.
+included_files() {
+  if [ ! -f "$1" ] || [ "$2" -gt 4 ]; then return 0; fi
+  printf '%s\n' "$1"
+  while read -r keyword pattern _ || [ -n "$keyword" ]; do
+    case $keyword in source) ;; source-directory) pattern="$pattern/*" ;; *) continue ;; esac
+    case $pattern in /*) ;; *) pattern=${1%/*}/$pattern ;; esac
+    interfaces_patterns="$interfaces_patterns $pattern"
+    for included in $pattern; do included_files "$included" $(($2 + 1)); done
+  done <"$1"
+}
 
 interfaces_text() {
   interfaces_files | xargs -r -d '\n' awk 1

@@ -19,10 +19,6 @@ COROSYNC_CONF=/etc/corosync/corosync.conf
 # restored.
 PORT_IN_RESET=$RUN/port-in-reset
 
-cards_are_idle() {
-  [ ! -e "$PORT_IN_RESET" ] && [ -z "$(hung_ports)" ]
-}
-
 watch_cards() {
   exec 9>"$RUN/cards.lock"
   flock -n 9 || return 0
@@ -80,13 +76,6 @@ needs_reset() {
       return 1
       ;;
   esac
-}
-
-# Logs the warning $2 at most once an hour for the key $1.
-log_once() {
-  if [ -e "$RUN/logged-$1" ] && [ $(($(now) - $(read_counter "$RUN/logged-$1"))) -lt 3600 ]; then return 0; fi
-  store "$RUN/logged-$1" "$(now)"
-  log warning "$2"
 }
 
 # Prints the addresses of the cluster's nodes, the default gateways and CARD_PEERS.

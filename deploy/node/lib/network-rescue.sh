@@ -6,16 +6,16 @@ IFUPDOWN_LOCK=/run/network/.lock
 # Each reload affects every interface, including corosync's, and after three failures another is unlikely to help.
 MAX_RELOADS=3
 
-# The settings have not been read yet, so no bridge is ignored. After a loss, a full run has records to remove.
-rescue_is_idle() {
-  [ ! -e "$RUN/lost-since" ] && [ ! -e "$RUN/rescue-failures" ] && [ -z "$(RESCUE_IGNORE='' lost_addresses)" ]
+# After a loss, the rescue has records to remove.
+rescue_has_no_records() {
+  [ ! -e "$RUN/lost-since" ] && [ ! -e "$RUN/rescue-failures" ]
 }
 
 rescue() {
   [ "$NETWORK_RESCUE" != no ] || return 0
   exec 9>"$RUN/rescue.lock"
   flock -n 9 || { log notice 'network rescue: another rescue is already running'; return 0; }
-  lost=$(lost_addresses)
+  lost=$(lost_addresses "$(configured_addresses)")
   if [ -z "$lost" ]; then
     rm -f "$RUN/lost-since" "$RUN/rescue-failures"
     return 0
@@ -32,18 +32,19 @@ rescue() {
   refresh_soon
 }
 
-# Prints the configured addresses of bridges and of the VLANs on them.
+# Prints those of the configured addresses $1 that belong to bridges or to the VLANs on them.
 watched_addresses() {
-  configured_addresses | while read -r device rest; do
+  printf '%s\n' "$1" | while read -r device rest; do
     case " $RESCUE_IGNORE " in *" $device "*) continue ;; esac
     for bridge in "/sys/class/net/$device/bridge" "/sys/class/net/$device"/lower_*/bridge; do
-      if [ -d "$bridge" ]; then echo "$device $rest"; fi
+      if [ -d "$bridge" ]; then echo "$device $rest" && break; fi
     done
-  done | uniq
+  done
 }
 
+# Prints those of the configured addresses $1 that need a rescue.
 lost_addresses() {
-  watched_addresses | while read -r device family addresses rest; do
+  watched_addresses "$1" | while read -r device family addresses rest; do
     grep -qsx 1 "/sys/class/net/$device/carrier" || continue
     [ "$family" = 4 ] || grep -qsx 0 "/proc/sys/net/ipv6/conf/$device/disable_ipv6" || continue
     if is_lost "$device" "$family" "$addresses"; then echo "$device $family $addresses $rest"; fi
@@ -184,7 +185,8 @@ describe() {
 
 rescue_status() {
   [ "$NETWORK_RESCUE" != no ] || { show off network-rescue 'turned off'; return; }
-  bridges=$(watched_addresses | cut -d ' ' -f 1 | uniq | paste -s -d ' ')
+  configured=$(configured_addresses)
+  bridges=$(watched_addresses "$configured" | cut -d ' ' -f 1 | uniq | paste -s -d ' ')
   if ! systemctl --quiet is-active "$NAME-rescue.timer"; then
     show warning network-rescue "the systemd timer is not running: run $NAME apply"
   elif [ -z "$bridges" ]; then
@@ -194,6 +196,6 @@ rescue_status() {
   else
     show ok network-rescue "monitoring $bridges; $(read_counter "$STATE/rescues-restored") restored, $(read_counter "$STATE/rescues-failed") failed"
   fi
-  lost=$(lost_addresses)
+  lost=$(lost_addresses "$configured")
   [ -z "$lost" ] || show warning network-rescue "missing now: $(describe "$lost")"
 }

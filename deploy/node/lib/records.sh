@@ -11,6 +11,13 @@ log() {
   esac
 }
 
+# Logs the warning $2 at most once an hour for the key $1.
+log_once() {
+  if [ -e "$RUN/logged-$1" ] && [ $(($(now) - $(read_counter "$RUN/logged-$1"))) -lt 3600 ]; then return 0; fi
+  store "$RUN/logged-$1" "$(now)"
+  log warning "$2"
+}
+
 # Prints a status line from the arguments ok|off|warning PART TEXT. `proxmox-watchdog nodes status` parses these lines.
 show() {
   printf '%-8s %-16s %s\n' "$1" "$2" "$3"

@@ -77,18 +77,6 @@ retry_service() {
   fi
 }
 
-# `is-active` succeeds if any of its units is active, so the states are compared. After a dry run, a full run has a
-# record to remove.
-services_are_idle() {
-  set --
-  for service in $RETRIED_SERVICES; do
-    [ ! -e "$RUN/would-retry-$service" ] || return 1
-    set -- "$@" "$service.service"
-  done
-  states=$(systemctl is-active "$@") || return 1
-  for state in $states; do [ "$state" = active ] || return 1; done
-}
-
 retry_services() {
   [ "$SERVICE_RETRY" != no ] || return 0
   for service in $RETRIED_SERVICES; do

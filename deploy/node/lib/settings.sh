@@ -13,7 +13,7 @@ read_settings() {
   CARD_PEERS=$(normalise_list "$CARD_PEERS")
   OFFLOADS_OFF=$(normalise_list "$OFFLOADS_OFF")
   # A URL may contain commas, so only a comma at the end of a URL is treated as a separator.
-  GATE_URLS=$(printf '%s ' "$GATE_URLS" | tr '\t\n' '  ' | sed -E 's#[,;]+( |https?://)# \1#g; s/ +/ /g; s/^ | $//g')
+  [ -z "$GATE_URLS" ] || GATE_URLS=$(printf '%s ' "$GATE_URLS" | tr '\t\n' '  ' | sed -E 's#[,;]+( |https?://)# \1#g; s/ +/ /g; s/^ | $//g')
 }
 
 # Prints the file without the byte order mark and the line endings that editors on other systems write.
@@ -23,7 +23,7 @@ settings_text() {
 
 # Prints the list $1 with single spaces in place of commas, semicolons, tabs and line breaks.
 normalise_list() {
-  printf '%s' "$1" | tr -s ',;\t\n ' ' ' | sed 's/^ //; s/ $//'
+  [ -z "$1" ] || printf '%s' "$1" | tr -s ',;\t\n ' ' ' | sed 's/^ //; s/ $//'
 }
 
 # Rejects assignments that the shell would interpret in a surprising way, before any of them is evaluated.

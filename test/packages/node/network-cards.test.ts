@@ -82,11 +82,6 @@ describe.skipIf(missing).concurrent('hung network cards', () => {
     },
   )
 
-  test('a run is idle only while the kernel reports no hang', async ({ expect }) => {
-    const output = await onNode('cards_are_idle || echo busy; : >kernel; cards_are_idle && echo idle')
-    expect(output).toBe('busy\nidle\n')
-  })
-
   test.for([
     ['resets are turned off', 'CARD_RESET=no'],
     ['the settings say dry-run', 'CARD_RESET=dry-run'],

@@ -82,14 +82,13 @@ describe.skipIf(noHost)('the network rescue with real ifupdown2', () => {
   })
 
   test('a healthy node is left alone, and so is its bridge that has no address on purpose', async () => {
-    await node.must(`systemctl start ${NAME}-rescue; journalctl --sync`)
-    expect(await node.must(`journalctl -q -u ${NAME}-rescue`)).toBe('')
+    expect(await rescue()).toBe('')
     expect(await addresses('vmbr1')).toBe('')
   })
 
   test('lost addresses and routes are added without a reload, counted and reported; the next rescue has to wait', async () => {
     await node.must(
-      `ip -6 route flush default; ip address flush dev vmbr0 scope global; systemctl start ${NAME}-rescue`,
+      `ip -6 route flush default; ip address flush dev vmbr0 scope global; systemctl start --wait ${NAME}-rescue`,
     )
     expect(await addresses()).toBe('192.0.2.2/24\n2001:db8::2/64')
     expect(await node.must('ip route; ip -6 route')).toMatch(
@@ -149,7 +148,7 @@ describe.skipIf(noHost)('the network rescue with real ifupdown2', () => {
     const lostFor = (seconds: number) =>
       `echo vmbr2/4 $(($(cut -d . -f 1 /proc/uptime) - ${seconds})) >${RUN}/lost-since`
     expect(await rescue(`${LOSE_LEASE}; ${lostFor(60)}`)).toBe('')
-    await node.must(`${lostFor(90)}; systemctl start ${NAME}-rescue`)
+    await node.must(`${lostFor(90)}; systemctl start --wait ${NAME}-rescue`)
     expect(await node.journal()).toContain('restored the DHCP address on vmbr2 by ifreload -a')
     expect(await reloads()).toBe('ifreload -a')
     expect(await node.must('ip -o link show veth100i0')).toContain('master vmbr0 state UP')
@@ -157,7 +156,7 @@ describe.skipIf(noHost)('the network rescue with real ifupdown2', () => {
   })
 
   test('a rescue that does not help raises one alarm, and stops reloading after 3 failures', async () => {
-    await node.must(`rm /run/dhcp-server; ${LOSE_LEASE}; systemctl start ${NAME}-rescue`)
+    await node.must(`rm /run/dhcp-server; ${LOSE_LEASE}; systemctl start --wait ${NAME}-rescue`)
     expect(parseNodeReports('pve1', (await node.journal()).split('\n'))).toMatchObject([
       { code: 'network-rescue-failed' },
     ])

@@ -110,7 +110,6 @@ describe.skipIf(noHost)('the package, installed by hand', () => {
       node.must(`${NAME} apply >/dev/null; systemctl is-enabled ${NAME}-cards.timer || true`)
     node.configure({ CARD_RESET: 'yes' })
     expect(await timerAfterApply()).toBe('enabled')
-    await node.must(`systemctl start ${NAME}-cards.service`)
     expect(await node.must(`${NAME} cards; journalctl --quiet --dmesg --output cat --since -30s >/dev/null`)).toBe('')
     node.configure({})
     expect(await timerAfterApply()).toBe('disabled')

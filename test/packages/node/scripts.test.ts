@@ -13,7 +13,8 @@ test('shellcheck finds nothing in any script of the package for nodes', ({ skip 
   for (const name of globSync('*.sh', { cwd: join(cwd, 'lib') })) {
     expect(readNodeFile('proxmox-watchdog-node')).toContain(`. "$LIB/${name}"`)
   }
-  const args = ['--external-sources', '--check-sourced', 'proxmox-watchdog-node', ...globSync('debian/p*', { cwd })]
+  const scripts = ['proxmox-watchdog-node', ...globSync(['lib/*.bash', 'debian/p*'], { cwd })]
+  const args = ['--external-sources', '--check-sourced', ...scripts]
   expect(spawnSync(shellcheck.path, args, { cwd, encoding: 'utf8' })).toMatchObject({ stdout: '', status: 0 })
 })
 

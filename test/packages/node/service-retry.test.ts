@@ -18,7 +18,7 @@ WantedBy=multi-user.target
 
 describe.skipIf(noHost !== undefined)('the retry of failed services', () => {
   const node = new PveHost()
-  const retry = () => node.must(`systemctl reset-failed '${NAME}-*'; systemctl start ${NAME}-services`)
+  const retry = () => node.must(`systemctl reset-failed '${NAME}-*'; systemctl start --wait ${NAME}-services`)
   const states = async (units: string) => (await node.must(`systemctl is-active ${units} | xargs`)).trim()
   const awaitFailure = (unit: string) => `until systemctl -q is-failed ${unit}; do sleep 0.2; done`
   const outlastStartLimit = () => node.must('sleep 13')
@@ -101,17 +101,16 @@ describe.skipIf(noHost !== undefined)('the retry of failed services', () => {
     expect(await states('pveproxy')).toBe('active')
   })
 
-  test('idle runs do not check the settings, but other runs and `status` report a mistake in them', async () => {
+  test('`status`, `refresh` and a repair report a mistake in the settings', async () => {
     node.configure({ SERVICE_RETRY: 'maybe' })
     const mistake = 'SERVICE_RETRY must be yes, no or dry-run'
-    expect(await node.must(`${NAME} cards && ${NAME} rescue && ${NAME} services`)).toBe('')
     expect(await node.status()).toContain(mistake)
     await node.host.root(`systemctl start ${NAME}-refresh`)
     expect(await node.journal()).toContain(mistake)
     expect(await states(`${NAME}-refresh`)).toBe('failed')
     for (const command of [
-      `systemctl stop pveproxy; ${NAME} services`,
-      `echo lo >/run/${NAME}/port-in-reset; ${NAME} cards; rm /run/${NAME}/port-in-reset`,
+      `systemctl stop pveproxy; ${NAME} listen services`,
+      `echo lo >/run/${NAME}/port-in-reset; ${NAME} listen cards || rm /run/${NAME}/port-in-reset`,
     ])
       expect((await node.host.root(command)).output).toContain(mistake)
   })
