@@ -71,6 +71,7 @@ export type SendOptions = {
   readonly compressed: boolean
   /** The time on the node that received the request, in Unix milliseconds. */
   readonly nodeTimeMs: number
+  readonly isFromPvedaemon: boolean
 }
 
 /** Sends a response with the same headers and compression as pveproxy. */
@@ -84,7 +85,11 @@ export function sendReply(
   const shouldCompress = options.compressed || (acceptsGzip && reply.body.length > GZIP_THRESHOLD_BYTES)
   const body = shouldCompress ? gzipSync(reply.body) : Buffer.from(reply.body)
   const date = new Date(options.nodeTimeMs).toUTCString()
+  const staysOpen = reply.status < 400 && response.shouldKeepAlive
+  // pveproxy adds its own header to the one that pvedaemon has sent.
+  const keepAlive = options.isFromPvedaemon ? ['close', 'Keep-Alive'] : 'Keep-Alive'
   response.writeHead(reply.status, toReasonPhrase(reply.reasonPhrase), {
+    Connection: staysOpen ? keepAlive : 'close',
     Date: date,
     Expires: date,
     'Cache-Control': 'max-age=0',
@@ -94,7 +99,8 @@ export function sendReply(
     'Content-Length': body.length,
     ...(shouldCompress ? { 'Content-Encoding': 'gzip' } : {}),
   })
-  response.end(body)
+  // Node has no public way to keep a connection open once a header has said `close`.
+  Object.assign(response, { _last: !staysOpen }).end(body)
 }
 
 /** Reduces text to one line of printable ASCII, so that it can be used as a reason phrase. */

@@ -35,7 +35,12 @@ export type RecordedCall = {
   readonly status: number
 }
 
-type PreparedReply = { readonly reply: Reply; readonly isJournalResponse: boolean; readonly run?: () => void }
+type PreparedReply = {
+  readonly reply: Reply
+  readonly isJournalResponse: boolean
+  readonly isFromPvedaemon?: boolean
+  readonly run?: () => void
+}
 
 /**
  * Emulates the Proxmox API of every node in the lab. Each node responds from its own view of the cluster, and proxies
@@ -96,13 +101,12 @@ export class PveApi {
     const url = new URL(request.url ?? '/', 'https://lab.invalid')
     const path = url.pathname.slice(API_PATH_PREFIX.length)
     const faultsApply = path.startsWith(faults.only)
-    const { reply, isJournalResponse, run } = await this.#prepareReply(
-      host,
-      request,
-      url,
-      path,
-      faultsApply ? faults : NO_PVE_FAULTS,
-    )
+    const {
+      reply,
+      isJournalResponse,
+      isFromPvedaemon = false,
+      run,
+    } = await this.#prepareReply(host, request, url, path, faultsApply ? faults : NO_PVE_FAULTS)
     if (run !== undefined) response.once('close', run)
     if (faultsApply && faults.responseDelayMs > 0) await this.#wait(faults.responseDelayMs)
     if (this.#stopController.signal.aborted || response.destroyed || !isResponding()) return
@@ -112,7 +116,8 @@ export class PveApi {
         this.#environment.world.nowMs,
         findNode(this.#environment.world, host)?.node,
       )
-      sendReply(request, response, reply, { compressed: isJournalResponse && reply.status === 200, nodeTimeMs })
+      const compressed = isJournalResponse && reply.status === 200
+      sendReply(request, response, reply, { compressed, nodeTimeMs, isFromPvedaemon })
     } else if (faults.responseMode !== 'silent') {
       sendMalformed(response, faults.responseMode, reply)
     }
@@ -182,11 +187,13 @@ export class PveApi {
       const result = route.handler({ ...call, certificates: this.#certificates.get(node.name) })
       if (isWrite) this.#applyWrites()
       const isJournalResponse = route.path.endsWith('/journal')
+      const isFromPvedaemon = Boolean(route.method.protected)
       if (!(result instanceof ResultWithCallback))
-        return { reply: toSuccessReply(result, isJournalResponse), isJournalResponse }
+        return { reply: toSuccessReply(result, isJournalResponse), isJournalResponse, isFromPvedaemon }
       return {
         reply: toSuccessReply(result.data, false),
         isJournalResponse,
+        isFromPvedaemon,
         run: () => this.#runDeferredEffect(result),
       }
     } catch (error) {
