@@ -4,7 +4,7 @@ import { redactSecretEncodings } from '../../io/process/last-output-line.ts'
 import type { TlsSettings } from '../../io/tls/pinning.ts'
 import { Connection } from './api/connection.ts'
 import { classifyErrorResponse } from './api/errors.ts'
-import { type ApiRequest, encodeRequest } from './api/request.ts'
+import { type ApiRequest, encodeRequest, isRepeatable } from './api/request.ts'
 
 /** Sends one request to a node, authenticated as a particular user or token. */
 export type ApiCaller = (request: ApiRequest) => Promise<Result<{ data: unknown }, CodedFailure>>
@@ -88,7 +88,8 @@ export class AdminSession {
     const { method } = request
     const signal = AbortSignal.timeout(TIMEOUT_MS)
     const limit = { maxBytes: MAX_RESPONSE_BYTES, onOverflow: 'fail' } as const
-    const response = await this.#connection.exchange({ method, ...encodeRequest(request), headers, limit, signal })
+    const outgoing = { method, ...encodeRequest(request), headers, limit, signal, isRepeatable: isRepeatable(request) }
+    const response = await this.#connection.exchange(outgoing)
     if (!response.ok) {
       return failure(
         response.code,

@@ -1,3 +1,4 @@
+import type { ClientRequest } from 'node:http'
 import { Agent, type RequestOptions, request } from 'node:https'
 import { urlToHttpOptions } from 'node:url'
 import type { ApiFailure, ApiService } from '../../../core/cluster/types.ts'
@@ -13,6 +14,8 @@ export type OutgoingRequest = {
   readonly headers: Readonly<Record<string, string>>
   readonly body?: string
   readonly limit: BodyLimit
+  /** True if the request changes nothing, so that it may be sent twice. */
+  readonly isRepeatable: boolean
   /** Aborts the request immediately. The caller decides whether to report the abort as a timeout or a cancellation. */
   readonly signal: AbortSignal
 }
@@ -87,8 +90,7 @@ export class Connection {
       if (!loaded.ok) return failure('tls', `could not be verified: ${loaded.sentence}`, false)
       this.#pin = loaded.pin
     }
-    const reuseConnection = exchange.method === 'GET'
-    const first = await this.#sendOnce(exchange, reuseConnection)
+    const first = await this.#sendOnce(exchange, exchange.isRepeatable)
     // If the server had already closed the reused connection, the request is retried once on a new one.
     const result = !first.ok && first.isStaleConnection ? await this.#sendOnce(exchange, false) : first
     if (result.ok) return toRawResponse(result)
@@ -100,7 +102,10 @@ export class Connection {
 
   #sendOnce(exchange: OutgoingRequest, reuseConnection: boolean): Promise<ExchangeResponse | ExchangeError> {
     const { body, signal, limit } = exchange
-    const open = () => request(this.#buildRequestOptions(exchange, reuseConnection))
+    const open = () => {
+      const outgoing = request(this.#buildRequestOptions(exchange, reuseConnection))
+      return reuseConnection ? followLastConnectionHeader(outgoing) : outgoing
+    }
     const maxTailBytes = limit.onOverflow === 'keep-end' ? limit.maxBytes : undefined
     return send(open, { body, signal, pin: this.#pin, acceptsGzip: true, maxBytes: getReadLimit(limit), maxTailBytes })
   }
@@ -128,6 +133,16 @@ export class Connection {
       ...(this.#pin === undefined ? {} : { rejectUnauthorized: false, secureContext: this.#pin.context }),
     }
   }
+}
+
+/**
+ * pveproxy passes on the `Connection: close` of pvedaemon, adds its own `Connection: Keep-Alive`, and keeps the
+ * connection open (`response` in PVE/APIServer/AnyEvent.pm). Node would obey the first header.
+ */
+function followLastConnectionHeader(outgoing: ClientRequest): ClientRequest {
+  return outgoing.once('response', ({ headersDistinct }) => {
+    if (headersDistinct.connection?.at(-1)?.toLowerCase() === 'keep-alive') outgoing.shouldKeepAlive = true
+  })
 }
 
 function getReadLimit({ maxBytes, onOverflow }: BodyLimit): number {

@@ -77,6 +77,27 @@ describe('a call', () => {
     expect(server.connections).toBe(1)
   })
 
+  test('reads and pings that are due together share one connection', async () => {
+    const server = await serving(() => ({ data: [] }))
+    const endpoint = endpointAt(server.url)
+    const ping = { method: 'POST', path: '/nodes/{node}/qemu/{vmid}/agent/ping', params: { node: 'pve1', vmid: 100 } }
+    const outcomes = await Promise.all([STATUS, ping, STATUS].map((request) => endpoint.call(request, FOR)))
+    expect(outcomes.map(({ ok }) => ok)).toEqual([true, true, true])
+    expect(server.connections).toBe(1)
+  })
+
+  test('a read that hangs holds up the next for a quarter of a second', async () => {
+    const never = new Promise(() => {})
+    const server = await serving(({ path }) => ({ data: [], delayUntil: path === '/version' ? never : undefined }))
+    const clock = new ManualClock()
+    const endpoint = endpointAt(server.url, { clock })
+    void endpoint.call({ method: 'GET', path: '/version' }, FOR)
+    const next = endpoint.call(STATUS, FOR)
+    await clock.advance(250)
+    expect(await next).toMatchObject({ ok: true })
+    expect(server.connections).toBe(2)
+  })
+
   test('a call opens a new connection if the idle one was closed', async () => {
     let calls = 0
     const server = await serving(() => {
@@ -303,18 +324,21 @@ describe('failed calls', () => {
     const server = await serving(() => ({ data: [], delayUntil: new Promise(() => {}) }))
     const endpoint = endpointAt(server.url, { clock })
     const pending = Array.from({ length: 6 }, () => endpoint.call(STATUS, FOR))
+    await clock.advance(250)
     while (server.receivedRequests.length < 4) await clock.settle()
-    await clock.advance(10_000)
+    await clock.advance(9_750)
     const outcomes = await Promise.all(pending)
     expect(outcomes.map((outcome) => !outcome.ok && outcome.code)).toEqual(Array(6).fill('timeout'))
   })
 
   test('a call is aborted when the caller cancels it or the endpoint is closed', async () => {
     const server = await serving(() => ({ data: [], delayUntil: new Promise(() => {}) }))
-    const endpoint = endpointAt(server.url)
+    const clock = new ManualClock()
+    const endpoint = endpointAt(server.url, { clock })
     const gone = new AbortController()
     const pending = [endpoint.call(STATUS, { ...FOR, signal: gone.signal }), endpoint.call(STATUS, FOR)]
-    while (server.receivedRequests.length < 2) await new ManualClock().settle()
+    await clock.advance(250)
+    while (server.receivedRequests.length < 2) await clock.settle()
     gone.abort()
     expect(await pending[0]).toMatchObject({ ok: false, code: 'aborted' })
     endpoint.close()

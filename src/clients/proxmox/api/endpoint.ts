@@ -10,8 +10,9 @@ import type { ProxmoxAuth, ProxmoxEndpoint } from '../settings.ts'
 import { type Authenticator, type AuthFailure, TicketSession, TokenAuthenticator } from './auth.ts'
 import { Connection, type RawResponse } from './connection.ts'
 import { classifyErrorResponse, type FailureSigns, sanitizeText } from './errors.ts'
-import { type ApiRequest, encodeRequest, formatApiRequest } from './request.ts'
+import { type ApiRequest, encodeRequest, formatApiRequest, isRepeatable } from './request.ts'
 import { Semaphore } from './semaphore.ts'
+import { Turns } from './turns.ts'
 
 export type CallOptions = {
   /** The key that groups calls in the endpoint's statistics, such as `journal` or `storage`. */
@@ -76,6 +77,7 @@ export class Endpoint {
   readonly #stats: CallStats
   readonly #redact = (text: string) => this.#authenticator.redact(text)
   readonly #callSemaphore = new Semaphore(MAX_CONCURRENT_CALLS)
+  readonly #turns: Turns
   readonly #closeController = new AbortController()
   #node: string | undefined
 
@@ -87,6 +89,7 @@ export class Endpoint {
     this.#connection = url?.protocol === 'https:' ? new Connection(new URL(url.origin), tls, deps.timeoutMs) : undefined
     this.#authenticator = deps.auth.kind === 'token' ? new TokenAuthenticator(deps.auth) : new TicketSession(deps.auth)
     this.#stats = new CallStats(this.name)
+    this.#turns = new Turns(deps.clock)
   }
 
   stats(): readonly ApiCallStats[] {
@@ -129,28 +132,28 @@ export class Endpoint {
     options: CallOptions,
     onOverflow: 'fail' | 'keep-end',
   ): Promise<CallOutcome<TextResponse>> {
-    const { clock, timeoutMs } = this.#deps
+    const { clock, timeoutMs, clusterSemaphore } = this.#deps
     const deadline = new Deadline(clock, timeoutMs * (options.timeoutFactor ?? 1), [
       this.#closeController.signal,
       options.signal,
     ])
     const acquired: Semaphore[] = []
+    const relaySemaphore = this.#findRelaySemaphore(request)
     try {
-      for (const semaphore of this.#listSemaphores(request)) {
+      for (const semaphore of relaySemaphore ? [relaySemaphore] : [this.#callSemaphore, clusterSemaphore]) {
         if (!(await semaphore.acquire(deadline.signal))) return this.#ended(request, deadline, false)
         acquired.push(semaphore)
       }
-      return await this.#sendAuthenticated(request, options, onOverflow, deadline)
+      const send = () => this.#sendAuthenticated(request, options, onOverflow, deadline)
+      return await (isRepeatable(request) && !relaySemaphore ? this.#turns.run(send) : send())
     } finally {
       for (const semaphore of acquired.reverse()) semaphore.release()
       deadline.end()
     }
   }
 
-  #listSemaphores({ path, params }: ApiRequest): readonly Semaphore[] {
-    const { clusterSemaphore, findRelaySemaphore } = this.#deps
-    const relaySemaphore = path.startsWith('/nodes/{node}') ? findRelaySemaphore?.(String(params?.node)) : undefined
-    return relaySemaphore === undefined ? [this.#callSemaphore, clusterSemaphore] : [relaySemaphore]
+  #findRelaySemaphore({ path, params }: ApiRequest): Semaphore | undefined {
+    return path.startsWith('/nodes/{node}') ? this.#deps.findRelaySemaphore?.(String(params?.node)) : undefined
   }
 
   async #sendAuthenticated(
@@ -240,6 +243,7 @@ export class Endpoint {
       headers,
       body,
       limit,
+      isRepeatable: isRepeatable(request),
       signal: deadline.signal,
     })
   }

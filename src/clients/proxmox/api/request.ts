@@ -33,6 +33,11 @@ export function encodeRequest({ method, path, params = {} }: ApiRequest): Encode
   return { target: API_BASE_PATH + resolvedPath + (form === '' ? '' : `?${form}`) }
 }
 
+/** Reports whether a request changes nothing. The ping of a guest agent is the only such request that is no GET. */
+export function isRepeatable({ method, path }: ApiRequest): boolean {
+  return method === 'GET' || path.endsWith('/agent/ping')
+}
+
 /** Formats a request for error messages, such as `GET /nodes/pve1/status`. */
 export function formatApiRequest({ method, path, params = {} }: ApiRequest): string {
   return `${method} ${path.replace(/\{([^}]+)\}/g, (_, name: string) => String(params[name] ?? name))}`
