@@ -17,7 +17,7 @@ const VOTES = '/cluster/config/nodes'
 const QDEVICE = '/cluster/config/qdevice'
 const REPLICATION = '/nodes/pve1/replication'
 const SERVICES = '/nodes/pve1/services'
-const SPARED_PATHS = [HA, MANAGER, QDEVICE, SERVICES]
+const SPARED_PATHS = [HA, MANAGER, QDEVICE, REPLICATION, SERVICES]
 const NODE_ROW = { type: 'node', node: 'pve1', status: 'online' }
 const GUEST_ROW = { type: 'qemu', vmid: 100, name: 'haos', node: 'pve1', status: 'running' }
 const QUORUM_ROW = { id: 'quorum', type: 'quorum', node: 'pve1', quorate: 1, status: 'OK' }
@@ -63,10 +63,17 @@ async function pollLoneNode(prepare = (_node) => {}) {
   return { clock, endpoint, poller, services, responses, calls, service }
 }
 
-test('a lone node is asked about its membership and guests in every poll, but not about HA, and about eight services instead of all', async () => {
+test('a lone node is still asked about a replication job that its former cluster has left behind', async () => {
+  const job = { id: '100-0', guest: 100, source: 'pve1', target: 'pve2', type: 'local', fail_count: 3 }
+  const { clock, calls } = await pollLoneNode(({ responses }) => (responses[REPLICATION] = { data: [job] }))
+  await clock.advance(SERVICES_MS)
+  expect(calls(REPLICATION)).toBe(5)
+})
+
+test('a lone node is asked about its membership and guests in every poll, but not about HA or replication, and about eight services instead of all', async () => {
   const { clock, endpoint, calls } = await pollLoneNode()
   await clock.advance(SERVICES_MS)
-  expect([STATUS, RESOURCES, VOTES, REPLICATION].map(calls)).toEqual([20, 20, 5, 5])
+  expect([STATUS, RESOURCES, VOTES].map(calls)).toEqual([20, 20, 5])
   expect(SPARED_PATHS.filter(calls)).toEqual([])
   const asked = endpoint.receivedRequests.filter(({ path }) => path.startsWith(SERVICES))
   expect(asked.map(({ path }) => path.split('/')[4])).toEqual(WATCHED)
@@ -80,7 +87,7 @@ test('the spared readings of a lone node stay recent, and a refresh asks about e
     expect(clock.now().monoMs - poller.readings[section].at.monoMs, section).toBeLessThanOrEqual(POLL_MS + 1_000)
   const spared = SPARED_SECTIONS.map((section) => poller.readings[section].value)
   await poller.refresh(SPARED_SECTIONS)
-  expect([...SPARED_PATHS, `${SERVICES}/cron/state`].map(calls)).toEqual([1, 1, 1, 0, 13])
+  expect([...SPARED_PATHS, `${SERVICES}/cron/state`].map(calls)).toEqual([1, 1, 1, 1, 0, 13])
   expect(SPARED_SECTIONS.map((section) => poller.readings[section].value)).toEqual(spared)
 })
 
@@ -143,7 +150,7 @@ test.each([
     responses[path] = { data: build() }
   })
   await clock.advance(SERVICES_MS)
-  expect(SPARED_PATHS.map(calls)).toEqual([20, 20, 5, 1])
+  expect(SPARED_PATHS.map(calls)).toEqual([20, 20, 5, 5, 1])
 })
 
 test.each(['started', null])(

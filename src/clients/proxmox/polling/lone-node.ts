@@ -13,7 +13,7 @@ const SERVICE_STATE_PATH = '/nodes/{node}/services/{service}/state'
 export const DECIDING_SECTIONS: readonly Section[] = ['status', 'resources', 'votes']
 
 /** These sections are read in full as soon as a node joins a cluster or gains HA. */
-export const SPARED_SECTIONS: readonly Section[] = ['ha', 'qdevice', 'services']
+export const SPARED_SECTIONS: readonly Section[] = ['ha', 'qdevice', 'replication', 'services']
 
 /**
  * Reports whether a node has neither a cluster nor HA. A guest has an HA state as soon as its resource is configured,
@@ -28,17 +28,20 @@ export function isLoneNode({ status, resources, votes, ha }: SectionReadings): b
 
 /**
  * Reads a section of a lone node with fewer requests, or returns undefined if it has to be read in full. A refresh
- * may precede an action, so it always asks the node about HA and the QDevice.
+ * may precede an action, so it always asks the node about HA, replication and the QDevice.
  */
 export async function readSparingly(
   section: Section,
-  { resources, ha, qdevice, services }: SectionReadings,
+  { resources, ha, qdevice, replication, services }: SectionReadings,
   context: PollContext,
   isRefresh: boolean,
 ): Promise<SectionOutcome<unknown> | undefined> {
   if (section === 'services') return services && confirmServices(services.value, context)
   if (isRefresh || resources === undefined) return undefined
   if (section === 'ha') return ha && { ok: true, at: resources.at, value: ha.value }
+  // A new job needs another member as its target (PVE/API2/ReplicationConfig.pm), but old ones can outlast a cluster.
+  if (section === 'replication')
+    return replication?.value.length === 0 ? { ok: true, at: resources.at, value: replication.value } : undefined
   const lacksDevice = section === 'qdevice' && qdevice?.value.state === 'none'
   return lacksDevice ? { ok: true, at: resources.at, value: qdevice.value } : undefined
 }
