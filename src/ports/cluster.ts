@@ -80,6 +80,8 @@ export interface ClusterWatch {
   endpoints(): readonly EndpointState[]
   /** Polls the given sections of the cluster state immediately, for example after an action or to serve a request. */
   refresh(sections: readonly Section[]): Promise<void>
+  /** Shortens a delay so that it ends with a poll of `node`, if one comes by then. A request then shares its connection. */
+  alignDelayMs?(node: string, delayMs: number): number
 
   /** Sends the additional API requests that the health checks need. */
   readonly checkSource?: CheckSource

@@ -90,6 +90,17 @@ describe('three nodes', () => {
   const countGuestLists = ({ servers }: Site) =>
     servers.map((server) => server.receivedRequests.filter(({ path }) => path === '/cluster/resources').length)
 
+  test('the nodes are polled in turn, and a delay can be made to end with the poll of one', async () => {
+    const each = await healthy()
+    await settled(each)
+    await each.clock.advance(1_000)
+    const alignAll = (delayMs: number) => NODES.map((node) => each.watch.alignDelayMs(node, delayMs))
+    expect(alignAll(POLL_MS)).toEqual([14_000, 9_000, 4_000])
+    expect(alignAll(2 * POLL_MS)).toEqual([29_000, 24_000, 19_000])
+    expect(alignAll(5_000)).toEqual([5_000, 5_000, 4_000])
+    expect(each.watch.alignDelayMs('pve4', POLL_MS)).toBe(POLL_MS)
+  })
+
   test('a list of guests that another node has just sent is not requested again, unless the node lacks quorum', async () => {
     let quorate = 1
     const status = ({ path }) =>
@@ -100,13 +111,13 @@ describe('three nodes', () => {
       await each.watch.refresh(['status', 'resources'])
       const { ha } = each.watch.views().views.pve3
       const before = countGuestLists(each)
-      await pass(each, 2_250)
-      await until(each, () =>
-        Object.values(each.watch.views().views).every((view) => view.ha?.at.monoMs > ha.at.monoMs),
-      )
+      await pass(each, 3_000)
+      await until(each, () => each.watch.views().views.pve3.ha.at.monoMs > ha.at.monoMs)
       return countGuestLists(each).map((count, index) => count - before[index])
     }
     await until(each, () => NODES.every((node) => each.watch.views().views[node]?.ha !== undefined))
+    // The third node is polled a third of an interval after the first.
+    await pass(each, POLL_MS / 3)
     expect(await pollAfterRefresh()).toEqual([0, 0, 0])
     quorate = 0
     expect(await pollAfterRefresh()).toEqual([0, 0, 1])
@@ -160,7 +171,7 @@ describe('three nodes', () => {
     while (countRequests('/cluster/status') === statusCount) await pass(each, 250)
     const before = each.watch.views().views.pve1.status
     resolve()
-    await until(each, () => countRequests('/cluster/resources') > resourcesCount)
+    await until(each, () => countRequests('/cluster/resources') > resourcesCount, 1)
     expect(each.watch.views().views.pve1.status.at.monoMs).toBeGreaterThan(before.at.monoMs)
   })
 

@@ -36,6 +36,7 @@ import { createVmApi } from './guests/vm-api.ts'
 import { EndpointPoller } from './polling/endpoint-poller.ts'
 import { type KnownGuest, MissingGuests } from './polling/missing-guests.ts'
 import { RelayedNodes } from './polling/relayed-nodes.ts'
+import { findDueMs } from './polling/schedule.ts'
 import { StaleNodes } from './polling/stale-nodes.ts'
 import { TaskLogCache } from './polling/tasks-section.ts'
 import type { ProxmoxAuth, ProxmoxSettings } from './settings.ts'
@@ -51,7 +52,7 @@ import {
 
 export type ClusterWatchDeps = {
   readonly clock: Clock
-  /** Returns a random number from 0 to 1, which is used to avoid polling all nodes at the same time. */
+  /** Returns a random number from 0 to 1, which spreads the rare requests over time. */
   readonly random: () => number
   /** The guests that the cluster had when it was last watched. */
   readonly knownGuests?: readonly KnownGuest[]
@@ -107,12 +108,13 @@ class PollingClusterWatch implements WritableCluster {
     const guests = new Map<string, GuestResource>()
     this.#relayedNodes = new RelayedNodes({ clock, random, pollMs: this.pollMs, onChange: () => this.#notifyChanged() })
     const findRelaySemaphore = (node: string) => this.#relayedNodes.findSemaphore(node)
-    this.#pollers = settings.endpoints.map((endpoint) => {
+    this.#pollers = settings.endpoints.map((endpoint, index) => {
       const api = new Endpoint(endpoint, { clock, auth, timeoutMs, clusterSemaphore, findRelaySemaphore, tls })
       const endpointPoller: EndpointPoller = new EndpointPoller(api, {
         clock,
         random,
         pollMs: settings.pollMs,
+        leadMs: Math.floor((settings.pollMs * index) / settings.endpoints.length),
         logs,
         guests,
         getPollScope: (poller) => this.#getPollingScope(poller),
@@ -192,6 +194,12 @@ class PollingClusterWatch implements WritableCluster {
       ({ readings: { status, resources } }) => status?.value.quorate && resources && isReached(startedAt, resources.at),
     )
     if (sections.includes('resources') && !hasNewGuestList) await refreshInTurn(others, ['resources'])
+  }
+
+  alignDelayMs(node: string, delayMs: number): number {
+    const poller = this.#currentRoles().activePollersByNode.get(node)
+    const nowMs = this.#clock.now().monoMs
+    return poller === undefined ? delayMs : findDueMs(poller.grid, nowMs, delayMs) - nowMs
   }
 
   journal(node: string, query: JournalQuery, signal?: AbortSignal) {

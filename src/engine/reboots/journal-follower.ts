@@ -2,7 +2,7 @@ import type { ApiFailure } from '../../core/cluster/types.ts'
 import { splitBoots } from '../../core/reboots/boots.ts'
 import { msBetweenLines, parseJournalLine, stripControlCharacters } from '../../core/reboots/journal-line.ts'
 import type { CodedFailure } from '../../core/result.ts'
-import { elapsedMs, HOUR_MS, type Instant } from '../../core/time.ts'
+import { HOUR_MS, type Instant } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch, JournalExcerpt, JournalQuery } from '../../ports/cluster.ts'
 import type { JournalTailStore, NodeKey } from '../../ports/journal-tails.ts'
@@ -55,6 +55,8 @@ const LONG_RETRY_DELAY_MS = 600_000
 const MAX_LIVE_LINE_AGE_MS = 60_000
 /** After this many requests that failed only with the cursor, it is assumed to be invalid. */
 const MAX_FAILURES = 3
+/** A timer can end this much too early. */
+const TIMER_ERROR_MS = 100
 
 /** Polls one node's journal for new lines and keeps a local copy of the most recent ones. */
 export class JournalFollower {
@@ -63,6 +65,8 @@ export class JournalFollower {
   readonly #closing = new AbortController()
   #cursor: string | undefined
   #readAt: Instant | undefined
+  /** When the usual interval after the last read ends, on the monotonic clock. */
+  #usualDueMs = Number.NEGATIVE_INFINITY
   #isBehind = false
   #failures = 0
   #error: CodedFailure<ApiFailure> | undefined
@@ -94,25 +98,23 @@ export class JournalFollower {
   }
 
   async #run(): Promise<void> {
-    const { clock, getPollIntervalMs, isResponding } = this.#deps
+    const { clock, getPollIntervalMs, isResponding, maySkipPolls } = this.#deps
     while (!this.#closing.signal.aborted) {
-      const isSkipped = this.#shouldSkipPoll()
+      const isSkipped = this.#measureUsualWaitMs() > 0 && maySkipPolls()
       const pauseMs = isResponding() && !isSkipped ? await this.#poll() : getPollIntervalMs()
       this.#isBehind = isSkipped
-      await clock.sleep(pauseMs, this.#closing.signal)
+      await clock.sleep(Math.min(pauseMs, this.#measureUsualWaitMs() || pauseMs), this.#closing.signal)
     }
   }
 
-  #shouldSkipPoll(): boolean {
-    const { clock, maySkipPolls } = this.#deps
-    return (
-      this.#readAt !== undefined && elapsedMs(this.#readAt, clock.now()) < JOURNAL_POLL_INTERVAL_MS && maySkipPolls()
-    )
+  #measureUsualWaitMs(): number {
+    const waitMs = this.#usualDueMs - this.#deps.clock.now().monoMs
+    return waitMs > TIMER_ERROR_MS ? waitMs : 0
   }
 
   /** Polls the journal once and returns the delay until the next poll. */
   async #poll(): Promise<number> {
-    const { watch, getPollIntervalMs } = this.#deps
+    const { clock, watch, getPollIntervalMs } = this.#deps
     const query: JournalQuery =
       this.#cursor === undefined
         ? { lastEntries: INITIAL_LINE_COUNT, maxBytes: MAX_BYTES }
@@ -122,6 +124,8 @@ export class JournalFollower {
     if (outcome.ok) {
       this.#failures = 0
       this.#error = undefined
+      const usualMs = watch.alignDelayMs?.(this.#node.node, JOURNAL_POLL_INTERVAL_MS) ?? JOURNAL_POLL_INTERVAL_MS
+      this.#usualDueMs = clock.now().monoMs + usualMs
       this.#processLines(outcome.value)
       return getPollIntervalMs()
     }

@@ -13,7 +13,14 @@ import { HOUR_MS, type Instant, isReached } from '../../../core/time.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Endpoint } from '../api/endpoint.ts'
 import { DECIDING_SECTIONS, isLoneNode, readSparingly, SPARED_SECTIONS } from './lone-node.ts'
-import { getSectionLane, initialDelayMs, isClusterWide, sectionIntervalMs } from './schedule.ts'
+import {
+  findDueMs,
+  getSectionLane,
+  initialDelayMs,
+  isClusterWide,
+  type PollGrid,
+  sectionIntervalMs,
+} from './schedule.ts'
 import type { PollContext, SectionOutcome, SectionReader, SectionReadings } from './section.ts'
 import { createSectionReaders } from './sections.ts'
 import { TaskLogCache } from './tasks-section.ts'
@@ -35,11 +42,6 @@ const ENDPOINT_DOWN_CODES: ReadonlySet<ApiFailure> = new Set([
 ])
 /** After this many consecutive failures, an endpoint is polled at half the normal rate. */
 const FAILURES_BEFORE_BACKOFF = 4
-/**
- * Requests that are due at almost the same time are batched so that they reuse one connection. This is the length of
- * the batch window, as a fraction of the poll interval.
- */
-const BATCH_WINDOW_RATIO = 0.1
 /** How long an idle polling loop sleeps. The loop can be woken earlier. */
 const IDLE_SLEEP_MS = HOUR_MS
 
@@ -48,6 +50,8 @@ export type PollerDeps = {
   /** Returns a random number from 0 to 1. */
   readonly random: () => number
   readonly pollMs: number
+  /** How much earlier than usual the second poll comes, so that the endpoints of a cluster take turns. */
+  readonly leadMs?: number
   /** The task log cache, which all endpoints of the cluster share. It can be omitted if there is only one endpoint. */
   readonly logs?: TaskLogCache
   /** The most recently listed guests, keyed by ID. All endpoints of the cluster share this map. */
@@ -76,6 +80,7 @@ type PollTask = { readonly reader: SectionReader; dueMs: number; startedSequence
  */
 export class EndpointPoller {
   readonly endpoint: Endpoint
+  readonly grid: PollGrid
   readonly #deps: PollerDeps
   readonly #tasks: ReadonlyMap<Section, PollTask>
   readonly #sleeps: InterruptibleSleeps
@@ -95,6 +100,7 @@ export class EndpointPoller {
     this.#sleeps = new InterruptibleSleeps(deps.clock)
     this.#reachedAt = deps.clock.now()
     const nowMs = deps.clock.now().monoMs
+    this.grid = { firstMs: nowMs - (deps.leadMs ?? 0), pollMs: deps.pollMs }
     const tasks = createSectionReaders(deps.random, deps.logs ?? new TaskLogCache(), deps.guests ?? new Map()).map(
       (reader): PollTask => ({
         reader,
@@ -172,12 +178,10 @@ export class EndpointPoller {
         await this.#sleeps.sleep(waitMs)
         continue
       }
-      // Shorten each poll interval by a random amount, so that the endpoints are not all polled at the same time.
-      const jitterFactor = 1 - BATCH_WINDOW_RATIO * this.#deps.random()
       let changed = false
       for (const task of this.#dueTasks(tasks)) {
         const previousStatus = this.#getHealthyStatus()
-        changed = (await this.#pollIfInScope(task, jitterFactor)) || changed
+        changed = (await this.#pollIfInScope(task)) || changed
         // A status that only confirms a healthy cluster is announced together with the rest of its batch.
         if (task.reader.section === 'status' && !this.#confirms(previousStatus)) this.#deps.onChange()
         if (this.#closed) return
@@ -204,8 +208,8 @@ export class EndpointPoller {
   }
 
   #dueTasks(tasks: readonly PollTask[]): readonly PollTask[] {
-    const untilMs = this.#deps.clock.now().monoMs + BATCH_WINDOW_RATIO * this.#deps.pollMs
-    return tasks.filter((task) => task.dueMs <= untilMs)
+    const nowMs = this.#deps.clock.now().monoMs
+    return tasks.filter((task) => task.dueMs <= nowMs)
   }
 
   #canPoll({ reader }: PollTask): boolean {
@@ -213,7 +217,7 @@ export class EndpointPoller {
   }
 
   /** Polls one section if this endpoint is responsible for it, and reports whether the cached data changed. */
-  async #pollIfInScope(task: PollTask, jitterFactor: number): Promise<boolean> {
+  async #pollIfInScope(task: PollTask): Promise<boolean> {
     const { section } = task.reader
     if (!this.#canPoll(task)) return false
     const { pollMs, clock } = this.#deps
@@ -221,7 +225,7 @@ export class EndpointPoller {
     if (section !== 'status') {
       const scope = this.#deps.getPollScope(this)
       if (!scope.includesNodeData || (isClusterWide(section) && !scope.pollsClusterData)) {
-        task.dueMs = startedMs + pollMs
+        task.dueMs = findDueMs(this.grid, startedMs, pollMs)
         // This endpoint is not responsible for the section, so clear any error left from an earlier poll.
         return this.#clearError(section)
       }
@@ -233,7 +237,7 @@ export class EndpointPoller {
       section === 'status' && this.#consecutiveFailures >= FAILURES_BEFORE_BACKOFF
         ? 2 * pollMs
         : sectionIntervalMs(section, pollMs, failure)
-    task.dueMs = startedMs + delayMs * jitterFactor
+    task.dueMs = findDueMs(this.grid, startedMs, delayMs)
     return true
   }
 

@@ -12,6 +12,22 @@ const SLOW_RETRY_CODES: ReadonlySet<ApiFailure> = new Set(['forbidden', 'not-sup
 const MAX_RETRY_DELAY_POLLS = 4
 const STAGGER_MS = 60_000
 
+/** A timer can end slightly early. A time this close to a tick, as a fraction of the poll interval, counts as that tick. */
+const TICK_TOLERANCE = 0.01
+
+/**
+ * The times at which an endpoint is polled: `firstMs` on the monotonic clock, and every `pollMs` before and after it.
+ * Requests that are sent at one tick share a connection and an evaluation.
+ */
+export type PollGrid = { readonly firstMs: number; readonly pollMs: number }
+
+/** Returns the last tick within `delayMs` after `fromMs`, or the end of that delay if it has none. */
+export function findDueMs({ firstMs, pollMs }: PollGrid, fromMs: number, delayMs: number): number {
+  const countTicks = (ms: number) => Math.floor((ms - firstMs) / pollMs + TICK_TOLERANCE)
+  const lastTick = countTicks(fromMs + delayMs)
+  return lastTick > countTicks(fromMs) ? firstMs + lastTick * pollMs : fromMs + delayMs
+}
+
 export function getSectionLane(section: Section): PollLane {
   return SECTION_TABLE[section].lane
 }
