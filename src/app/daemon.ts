@@ -676,7 +676,8 @@ export class RunningDaemon implements Daemon {
     this.archive.recordAbsence(event)
     const replacement = findReplacement(event)
     if (replacement !== undefined) void this.loaded.then(() => this.#ignoreRules.apply([replacement]))
-    this.#alertService?.scheduleHealthCheck()
+    this.#services.proxmox.handleEvent()
+    this.#alertService?.handleEvent()
     if (this.#pendingDevices.length > 0) void this.#replaceIdleDevices()
   }
 

@@ -29,6 +29,7 @@ type OptionalServicesDeps = Omit<ClusterServiceDeps, 'configuration' | 'patchRun
 type ProxmoxServiceApi = Pick<
   ClusterService,
   | 'findHostName'
+  | 'handleEvent'
   | 'nodeWatchdogs'
   | 'guestWatchdogs'
   | 'guestOrderService'
@@ -43,6 +44,7 @@ type UpsServiceApi = Pick<UpsService, 'control' | 'configure' | 'close'>
 
 const NOOP_PROXMOX_SERVICE: ProxmoxServiceApi = {
   findHostName: () => undefined,
+  handleEvent() {},
   guestWatchdogs: () => undefined,
   guestOrderService: () => undefined,
   guestRemedies: () => undefined,

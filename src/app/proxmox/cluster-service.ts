@@ -146,6 +146,11 @@ export class ClusterService {
     void this.#monitor?.reconfigure(this.#monitoredClusters())
   }
 
+  /** Lets the checks see what the core has just decided. */
+  handleEvent(): void {
+    this.#monitor?.handleChange()
+  }
+
   lastReboot(cluster: string, node: string): Reboot | undefined {
     return this.#journalFindings.getFacts(cluster).reboots?.[node]
   }

@@ -238,7 +238,7 @@ export class AlertPath implements Alerting {
     this.#dispatcher.wake()
   }
 
-  /** Wakes the dispatcher after alerts were added to the inbox. */
+  /** Wakes the dispatcher after alerts were added to the inbox, or the site has changed. */
   wake(): void {
     this.#dispatcher.wake()
   }

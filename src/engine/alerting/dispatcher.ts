@@ -76,6 +76,7 @@ export class Dispatcher {
   }
 
   wake(): void {
+    this.#problems.handleChange()
     this.#sleeper.wake()
   }
 

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, vi } from 'vitest'
 import {
   buildClusterViews,
   buildGuestConfig,
@@ -20,6 +20,7 @@ import { DeviceQueues } from '../device-queues.ts'
 import { Engine } from '../engine.ts'
 import { ClusterMonitor } from './cluster-monitor.ts'
 import type { ClusterMonitorDeps } from './deps.ts'
+import { ServiceWatcher } from './service-watcher.ts'
 
 const left: (() => Promise<void> | void)[] = []
 afterEach(async () => {
@@ -356,6 +357,66 @@ describe('guests that did not start at boot', () => {
     await monitor.reconfigure([{ watch, isLeader: true }])
     await live(booted(clock), 120)
     expect(watch.started).toEqual(['qemu/102', 'qemu/101'])
+  })
+})
+
+describe('when the checks run', () => {
+  /** Starts a monitor, and records the second of each run of its checks. */
+  function timeChecks(spec: TestClusterSpec = {}) {
+    const parts = setUp({ spec })
+    const startMs = parts.clock.now().monoMs
+    const seconds: number[] = []
+    const run = vi.spyOn(ServiceWatcher.prototype, 'update')
+    run.mockImplementation(({ now }) => void seconds.push((now.monoMs - startMs) / 1000))
+    left.push(() => run.mockRestore())
+    parts.monitor.start()
+    return { ...parts, seconds }
+  }
+
+  it('a healthy cluster is checked once for each poll, after all its replies', async () => {
+    const { clock, report, seconds } = timeChecks()
+    await clock.advance(15_000)
+    for (let poll = 0; poll < 3; poll += 1) {
+      report({})
+      await clock.advance(300)
+      report({})
+      await clock.advance(14_700)
+    }
+    expect(seconds).toEqual([0, 16, 31, 46])
+  })
+
+  it('data is found stale as soon as it is, although nothing has changed', async () => {
+    const { clock, report, seconds } = timeChecks()
+    await clock.advance(10_000)
+    report({})
+    await clock.advance(56_000)
+    // The readings are five seconds old when they are reported.
+    expect(seconds).toEqual([0, 11, 65.001])
+  })
+
+  it('a change of the core and new journal lines each cause a run', async () => {
+    const { clock, monitor, seconds } = timeChecks()
+    await clock.advance(10_000)
+    monitor.handleChange()
+    await clock.advance(10_000)
+    monitor.processJournalLines('home', 'pve1', [])
+    await clock.advance(10_000)
+    monitor.processJournalLines('home', 'pve1', ['Nov 20 18:47:28 pve1 kernel: anything'])
+    await clock.advance(10_000)
+    expect(seconds).toEqual([0, 11, 31])
+  })
+
+  it.each([
+    ['a stopped guest', stopped],
+    ['a dead node', dead3],
+  ])('%s is checked every five seconds for over an hour, and then for each poll', async (_, spec) => {
+    const { clock, report, seconds } = timeChecks(spec)
+    for (let poll = 0; poll < 4 * 80; poll += 1) {
+      await clock.advance(15_000)
+      report(spec)
+    }
+    const countIn = (minute: number) => seconds.filter((second) => Math.floor(second / 60) === minute).length
+    expect([0, 30, 62, 78].map(countIn)).toEqual([12, 12, 12, 4])
   })
 })
 

@@ -2,7 +2,7 @@ import type { ClusterInputs } from '../../core/checks/frame/context.ts'
 import type { SourceCheckResults } from '../../core/checks/frame/evaluate.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import type { ClusterPeerStatus } from '../../core/state/types.ts'
-import { addMs, elapsedMs, type Instant, isReached } from '../../core/time.ts'
+import { addMs, elapsedMs, type Instant, isReached, MINUTE_MS } from '../../core/time.ts'
 import type { BackupServer, CheckDataProvider } from '../../ports/check-source.ts'
 import { StepRunner } from '../step-runner.ts'
 import { WakeTimer } from '../wake-timer.ts'
@@ -14,8 +14,11 @@ import { type ClusterEvaluation, WatchedCluster } from './watched-cluster.ts'
 
 /** The minimum interval between evaluations of a cluster, however often its state changes. */
 const MIN_EVALUATION_INTERVAL_MS = 1_000
-/** The maximum interval between evaluations, because data becomes stale even if nothing changes. */
-const MAX_EVALUATION_INTERVAL_MS = 5_000
+/** While the clusters are at rest, an evaluation waits this long for the other replies of the same poll. */
+const BATCH_DELAY_MS = 1_000
+/** The maximum interval between evaluations, for the checks that go by the calendar, such as that of missed backups. */
+const MAX_EVALUATION_INTERVAL_MS = MINUTE_MS
+const DEPENDENCIES_INTERVAL_MS = 5_000
 
 /**
  * Evaluates the state of each Proxmox cluster. It sends the resulting alerts to the core, along with the data for the
@@ -84,12 +87,12 @@ export class ClusterMonitor implements CheckDataProvider {
     this.#backupServers = servers.map(
       (server) =>
         previous.find((source) => source.server === server) ??
-        new WatchedBackupServer(
-          server,
-          this.#deps.clock,
+        new WatchedBackupServer(server, {
+          clock: this.#deps.clock,
           clusters,
-          () => isAway?.(server.identity?.host ?? '') === true,
-        ),
+          isHostAway: () => isAway?.(server.identity?.host ?? '') === true,
+          onChange: () => this.handleChange(),
+        }),
     )
     this.#alerts.resolveUnmonitored(
       'backup-server',
@@ -119,6 +122,15 @@ export class ClusterMonitor implements CheckDataProvider {
   /** Passes new journal lines of a node to the checks. */
   processJournalLines(cluster: string, node: string, lines: readonly string[], isBacklog = false): void {
     this.#clusters.find(({ name }) => name === cluster)?.processJournalLines(node, lines, isBacklog)
+    if (lines.length > 0) this.handleChange()
+  }
+
+  /** Schedules an evaluation, because something that the checks read may have changed. */
+  handleChange(): void {
+    if (!this.#running || this.#evaluationScheduled || this.#evaluatedAt === undefined) return
+    this.#evaluationScheduled = true
+    const pauseMs = Math.max(0, MIN_EVALUATION_INTERVAL_MS - elapsedMs(this.#evaluatedAt, this.#deps.clock.now()))
+    this.#timer.scheduleIn(this.#clusters.every(({ isAtRest }) => isAtRest) ? BATCH_DELAY_MS : pauseMs)
   }
 
   #sharedInputs() {
@@ -134,7 +146,7 @@ export class ClusterMonitor implements CheckDataProvider {
     this.#clusters = clusters.map((cluster) => {
       const existing = this.#clusters.find((source) => source.usesSameWatch(cluster))
       existing?.configure(cluster)
-      return existing ?? new WatchedCluster(cluster, this.#deps, () => this.#onClusterChange())
+      return existing ?? new WatchedCluster(cluster, this.#deps, () => this.handleChange())
     })
     this.#alerts.resolveUnmonitored(
       'cluster',
@@ -142,14 +154,6 @@ export class ClusterMonitor implements CheckDataProvider {
     )
     this.#steps.run(this.#evaluateClusters())
     this.#steps.finish()
-  }
-
-  #onClusterChange(): void {
-    if (!this.#running || this.#evaluationScheduled || this.#evaluatedAt === undefined) return
-    this.#evaluationScheduled = true
-    this.#timer.scheduleIn(
-      Math.max(0, MIN_EVALUATION_INTERVAL_MS - elapsedMs(this.#evaluatedAt, this.#deps.clock.now())),
-    )
   }
 
   *#evaluateClusters(): Generator<void, void> {
@@ -165,7 +169,7 @@ export class ClusterMonitor implements CheckDataProvider {
       yield
     }
     if (this.#dependenciesDueAt === undefined || isReached(this.#dependenciesDueAt, now)) {
-      this.#dependenciesDueAt = addMs(now, MAX_EVALUATION_INTERVAL_MS)
+      this.#dependenciesDueAt = addMs(now, DEPENDENCIES_INTERVAL_MS)
       this.#deps.trackDependencies?.(this.#clusters.map((cluster) => cluster.getDependencyInputs()))
     }
     const peers: Record<string, ClusterPeerStatus> = {}
@@ -181,15 +185,15 @@ export class ClusterMonitor implements CheckDataProvider {
     )
     this.#scheduleNextEvaluation(
       now,
-      evaluations.map(({ wakeAt }) => wakeAt),
+      evaluations.flatMap(({ deadlines }) => deadlines),
     )
   }
 
-  #scheduleNextEvaluation(now: Instant, wakeTimes: readonly (Instant | undefined)[]): void {
+  #scheduleNextEvaluation(now: Instant, deadlines: readonly (Instant | undefined)[]): void {
     // If the cluster changed during this evaluation, the next evaluation is already scheduled.
     if (this.#evaluationScheduled) return
     const latestAt = addMs(now, MAX_EVALUATION_INTERVAL_MS)
-    const next = wakeTimes.reduce<Instant>(
+    const next = deadlines.reduce<Instant>(
       (soonest, at) => (at !== undefined && isReached(at, soonest) ? at : soonest),
       latestAt,
     )

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import {
   type JournalReading,
   mayStillBeRunning,
@@ -45,6 +46,8 @@ export type ReadingPollerDeps = {
   readonly source: Pick<BackupServer, 'get' | 'identity'>
   readonly readings: readonly Reading[]
   readonly targets: () => readonly ReadTarget[]
+  /** Called when a reading has a new value or has failed. */
+  readonly onChange?: () => void
   readonly clusters: () => ReadContext<unknown>['clusters']
   /** Persists the values of readings marked `isStored`, keyed by `readingKey`, and which readings have ever worked. */
   readonly store?: ReadingStore
@@ -134,6 +137,9 @@ export class ReadingPoller {
     if (this.#closing.signal.aborted) return
     const at = this.#deps.clock.now()
     const key = readingKey(reading, schedule.node)
+    const { last, error } = this.#records.get(key) ?? {}
+    const isSame = outcome.ok && last !== undefined && !error && isDeepStrictEqual(last.value, outcome.value)
+    if (!isSame) this.#deps.onChange?.()
     if (outcome.ok) {
       this.#records.set(key, { last: { value: outcome.value, at } })
       if (reading.isStored === true && outcome.value !== NOT_APPLICABLE)

@@ -16,6 +16,13 @@ import type { BackupServer } from '../../ports/check-source.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { ReadingPoller } from './reading-poller.ts'
 
+type WatchedBackupServerDeps = {
+  readonly clock: Clock
+  readonly clusters: () => readonly ClusterModel[]
+  readonly isHostAway: () => boolean
+  readonly onChange: () => void
+}
+
 /** Polls one Backup Server and runs its checks. */
 export class WatchedBackupServer {
   readonly server: BackupServer
@@ -25,13 +32,14 @@ export class WatchedBackupServer {
   readonly #poller: ReadingPoller
   #occurrenceIds: OccurrenceIds = {}
 
-  constructor(server: BackupServer, clock: Clock, clusters: () => readonly ClusterModel[], isHostAway: () => boolean) {
+  constructor(server: BackupServer, { clock, clusters, isHostAway, onChange }: WatchedBackupServerDeps) {
     this.#mayBeOff = () => server.mayBeOff || isHostAway()
     this.server = server
     this.#clock = clock
     this.#clusters = clusters
     const readings = collectDeclarations(CHECKS['backup-server'], (check) => check.readings)
-    this.#poller = new ReadingPoller({ clock, source: server, readings, clusters, targets: () => [{ node: '' }] })
+    const targets = () => [{ node: '' }]
+    this.#poller = new ReadingPoller({ clock, source: server, readings, clusters, targets, onChange })
   }
 
   getFacts(): BackupServerFacts {

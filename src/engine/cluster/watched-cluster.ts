@@ -12,6 +12,7 @@ import {
   toAlertObservations,
 } from '../../core/checks/frame/evaluate.ts'
 import { applyJournalLines, type Reading, readingKey } from '../../core/checks/frame/reading.ts'
+import { followTroubles, isAwaited, type Troubles } from '../../core/checks/frame/troubles.ts'
 import { listWitnessedOomKills } from '../../core/checks/guests/oom-kills.ts'
 import { getLatestDiskList } from '../../core/checks/storage/disk-list.ts'
 import type { BootsByNode } from '../../core/cluster/boots.ts'
@@ -26,6 +27,7 @@ import {
   withStoppedGuests,
 } from '../../core/cluster/clean-stops.ts'
 import type { EndedBackupFailures, ExternalFacts } from '../../core/cluster/external-facts.ts'
+import { findStaleAt } from '../../core/cluster/freshness.ts'
 import { listNodeNamesForHosts } from '../../core/cluster/host-matching.ts'
 import { createIdentities, type Identities, listFormerHosts, updateIdentities } from '../../core/cluster/identities.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
@@ -49,8 +51,8 @@ import { ServiceWatcher } from './service-watcher.ts'
 export type ClusterEvaluation = {
   readonly peers: ClusterPeerStatus | undefined
   readonly findings: readonly AlertObservation[]
-  /** The time at which to evaluate the cluster again even if nothing changes. */
-  readonly wakeAt: Instant | undefined
+  /** The times at which to evaluate the cluster again even if nothing changes. */
+  readonly deadlines: readonly (Instant | undefined)[]
 }
 
 const READINGS = collectDeclarations(CHECKS.cluster, (check) => check.readings)
@@ -63,7 +65,8 @@ const JOURNAL_READINGS = [
 const MODEL_CACHE_MS = 1_000
 /**
  * The minimum interval between runs of the health checks. The data for the safety guards is updated on every
- * evaluation, but the checks are too expensive to run that often.
+ * evaluation, but the checks are too expensive to run that often. They also run at this pace while they wait for a
+ * trouble to end.
  */
 const CHECK_INTERVAL_MS = 5_000
 const IDENTITIES_KEY = 'identities'
@@ -94,6 +97,7 @@ export class WatchedCluster {
   #identitiesDueAt: Instant
   #members: readonly string[] | undefined
   #checksDueAt: Instant | undefined
+  #troubles: Troubles = new Map()
   #inputs: ClusterInputs = {}
   readonly #poller: ReadingPoller | undefined
   readonly #watchedSince: Instant
@@ -120,7 +124,7 @@ export class WatchedCluster {
     this.#poller =
       source &&
       new ReadingPoller({
-        ...{ clock: deps.clock, source, journals: this.#journals },
+        ...{ clock: deps.clock, source, journals: this.#journals, onChange },
         readings: [...READINGS, createTokenExpiryReading(source.tokenId)],
         store: this.#store,
         targets: () => this.#readTargets(),
@@ -153,6 +157,11 @@ export class WatchedCluster {
     return this.#cluster.watch.endpoints().filter(({ endpoint }) => endpoint !== '').length
   }
 
+  /** True if the checks can find nothing new before the data changes or becomes stale. */
+  get isAtRest(): boolean {
+    return !isAwaited(this.#troubles, this.#deps.clock.now())
+  }
+
   usesSameWatch({ watch }: MonitoredCluster): boolean {
     return watch === this.#cluster.watch
   }
@@ -169,7 +178,7 @@ export class WatchedCluster {
     return this.#rebuildModel()
   }
 
-  /** Returns the model of the last evaluation, which is at most a few seconds old. */
+  /** Returns the model of the last evaluation, which is at most one poll old. */
   getLatestModel(): ClusterModel {
     return this.#model ?? this.#rebuildModel()
   }
@@ -250,8 +259,9 @@ export class WatchedCluster {
       journals: this.#journals,
       grantCommand: this.#cluster.watch.checkSource?.grantCommand,
     }
+    const staleAt = findStaleAt(this.#cluster.watch.views(), model.at, this.#cluster.pollMs)
     const dueAt = this.#checksDueAt
-    if (dueAt !== undefined && !isReached(dueAt, model.at)) return { peers, findings: [], wakeAt: dueAt }
+    if (dueAt !== undefined && !isReached(dueAt, model.at)) return { peers, findings: [], deadlines: [staleAt, dueAt] }
     this.#checksDueAt = addMs(model.at, CHECK_INTERVAL_MS)
     yield
     const context = createClusterContext(model, this.#inputs)
@@ -262,7 +272,8 @@ export class WatchedCluster {
     const checkResults = runChecks('cluster', CHECKS.cluster, context)
     const { findings, occurrenceIds } = toAlertObservations(checkResults, this.#occurrenceIds, coolingDown)
     this.#occurrenceIds = occurrenceIds
-    return { peers, findings, wakeAt: undefined }
+    this.#troubles = followTroubles(this.#troubles, context, checkResults)
+    return { peers, findings, deadlines: [staleAt, this.isAtRest ? undefined : this.#checksDueAt] }
   }
 
   async close(): Promise<void> {

@@ -1,16 +1,30 @@
 import fs from 'node:fs'
 import { basename } from 'node:path'
+import { ProblemTracker } from '../../../src/engine/alerting/problems/tracker.ts'
+import { WatchedCluster } from '../../../src/engine/cluster/watched-cluster.ts'
 import { systemDns } from '../../../src/io/dns/system.ts'
 import { Writer } from '../../../src/store/writer.ts'
 import { Audience } from '../problems/audience.ts'
+import { countRequests, MAX_LONE_NODE_COST_MS } from './request-counts.ts'
 import { MINUTE_MS, Site } from './site.ts'
 import { buildLayout } from './sites/build.ts'
 import { connectChannels, replaceMachine } from './sites/outside.ts'
 
 /** The most synced writes that a day may cost on five healthy nodes. Owners run the watchdog on SD cards. */
 export const MAX_IDLE_WRITES_PER_DAY = 500
+/** The most that an idle minute may cost on a single node. */
+export const IDLE_MINUTE_LIMITS = {
+  all: 27,
+  journal: 4,
+  costMs: MAX_LONE_NODE_COST_MS,
+  connections: 8,
+  clusterEvaluations: 5,
+  problemEvaluations: 1,
+}
 /** A new site gets its first alerts, such as pending updates, after an hour, and then begins to watch its applications. */
 const WARM_UP_MS = 75 * MINUTE_MS
+const MINUTES_TO_REST = 20
+const COUNTED_MINUTES = 30
 const APPLICATIONS = [{ port: 8096 }, { port: 443, protocol: 'https' }] as const
 
 /**
@@ -59,6 +73,52 @@ export async function countIdleWrites(hours: number, onHour?: () => void): Promi
   } finally {
     site.watchdog.close()
   }
+}
+
+/**
+ * Counts the work of an idle minute on a single node that carries the watchdog. Each guest has an agent and two watched
+ * applications, and the warning about pending updates is open. `connections` includes the probes of the node's web port.
+ */
+export async function countIdleMinute(prepare?: (site: Site) => void) {
+  const spec = { nodes: '1', watchdog: 'guest', upses: 'one' } as const
+  const site = new Site(buildLayout(spec), 0)
+  try {
+    site.observer = { inspect() {}, change() {} }
+    installApplications(site)
+    replaceMachine(site, spec)
+    connectChannels(site, new Audience())
+    prepare?.(site)
+    await site.pass(WARM_UP_MS + MINUTES_TO_REST * MINUTE_MS)
+    const requests = countRequests(site)
+    const evaluations = countEvaluations(site)
+    site.probed.clear()
+    await site.pass(COUNTED_MINUTES * MINUTE_MS)
+    const probes = [...site.probed].filter(([target]) => target.includes(':8006')).map(([, count]) => count)
+    const connections = probes.reduce((sum, count) => sum + count, requests.connections)
+    const counts = { ...requests, ...evaluations, connections }
+    for (const name of Object.keys(counts) as (keyof typeof counts)[]) counts[name] /= COUNTED_MINUTES
+    return { ...counts, firing: site.watchdog.daemon?.alerting.status().firing }
+  } finally {
+    site.watchdog.close()
+  }
+}
+
+function countEvaluations({ watchdog: { replace } }: Site) {
+  const counts = { clusterEvaluations: 0, problemEvaluations: 0 }
+  const evaluateChecks = replace(WatchedCluster.prototype, 'evaluateChecks', function (...args) {
+    counts.clusterEvaluations += 1
+    return evaluateChecks.apply(this, args)
+  })
+  const inspect = replace(ProblemTracker.prototype, 'inspect', function (tx) {
+    // The tracker asks for the commit only if it has evaluated the problems.
+    const { afterCommit } = tx
+    tx.afterCommit = (effect) => {
+      counts.problemEvaluations += 1
+      afterCommit.call(tx, effect)
+    }
+    return inspect.call(this, tx)
+  })
+  return counts
 }
 
 function installApplications({ cluster }: Site): void {

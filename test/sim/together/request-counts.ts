@@ -1,3 +1,4 @@
+import { isRepeatable } from '../../../src/clients/proxmox/api/request.ts'
 import type { Site } from './site.ts'
 
 /**
@@ -20,17 +21,27 @@ const PRICES_MS: readonly (readonly [RegExp, number])[] = [
 const USUAL_PRICE_MS = 10
 
 /** The limit for a minute of requests to an idle single node that carries the watchdog. */
-export const MAX_LONE_NODE_COST_MS = 670
+export const MAX_LONE_NODE_COST_MS = 640
 
-/** Counts the requests that Proxmox serves from now on, those of them that read a journal, and what they cost it. */
-export function countRequests({ api }: Site) {
-  const counts = { all: 0, journal: 0, costMs: 0 }
+/** The client closes a connection that has been idle for this long. */
+const IDLE_CONNECTION_MS = 4_500
+
+/**
+ * Counts the requests that Proxmox serves from now on, those of them that read a journal, what they cost it, and the
+ * connections that they need.
+ */
+export function countRequests({ api, time }: Site) {
+  const counts = { all: 0, journal: 0, costMs: 0, connections: 0 }
+  const lastUseMs = new Map<string, number>()
   const serve = api.serve.bind(api)
   api.serve = (host, request, ...rest) => {
     counts.all += 1
     const [path = ''] = (request.url ?? '').split('?')
     if (path.endsWith('/journal')) counts.journal += 1
     counts.costMs += PRICES_MS.find(([pattern]) => pattern.test(path))?.[1] ?? USUAL_PRICE_MS
+    const mayReuse = isRepeatable({ method: request.method as 'GET', path })
+    if (!mayReuse || time.nowMs - (lastUseMs.get(host) ?? -Infinity) > IDLE_CONNECTION_MS) counts.connections += 1
+    if (mayReuse) lastUseMs.set(host, time.nowMs)
     return serve(host, request, ...rest)
   }
   return counts

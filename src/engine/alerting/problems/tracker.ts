@@ -7,6 +7,7 @@ import { isAboutDelivery, isUrgentRole } from '../../../core/problems/grouping/m
 import { isSameProblem } from '../../../core/problems/grouping/outages.ts'
 import { followProblem, listCurrentParts } from '../../../core/problems/grouping/progress.ts'
 import type { ProblemRecord } from '../../../core/problems/grouping/record.ts'
+import { isAtRest } from '../../../core/problems/grouping/rest.ts'
 import { isAwaitingGuests } from '../../../core/problems/grouping/settling.ts'
 import { isOutage, listParts, type ProblemContext } from '../../../core/problems/grouping/types.ts'
 import { followQuietHours } from '../../../core/problems/posting/notify.ts'
@@ -44,11 +45,11 @@ import {
 } from './records.ts'
 import { ringIfNeeded } from './ring.ts'
 
-/**
- * How often open problems are re-evaluated. Polling is needed because a root cause can change without raising an alert.
- */
+/** How often problems are evaluated after a change and while one is not at rest, and how often otherwise. */
 const ACTIVE_INTERVAL_MS = 5_000
 const IDLE_INTERVAL_MS = 60_000
+/** The messages that a change causes are grouped and edited within this time. */
+const SETTLE_MS = 120_000
 /** The minimum interval between progress updates to a message that has already been sent. */
 const MIN_EDIT_INTERVAL_MS = 60_000
 /**
@@ -65,10 +66,18 @@ const ENDED_PROBLEM_RETENTION_MS = 26 * HOUR_MS
 export class ProblemTracker {
   #lastCheckMs = Number.NEGATIVE_INFINITY
   #hasActiveProblems = false
+  #isAtRest = true
+  #hasChanged = false
+  #changedMs = Number.NEGATIVE_INFINITY
 
   /** The maximum time that the dispatcher may sleep before it calls `inspect` again. */
   get maxSleepMs(): number {
-    return this.#hasActiveProblems ? ACTIVE_INTERVAL_MS : Number.POSITIVE_INFINITY
+    if (!this.#hasActiveProblems) return Number.POSITIVE_INFINITY
+    return this.#isAtRest && !this.#hasChanged ? IDLE_INTERVAL_MS : ACTIVE_INTERVAL_MS
+  }
+
+  handleChange(): void {
+    this.#hasChanged = true
   }
 
   makeDue(): void {
@@ -82,13 +91,24 @@ export class ProblemTracker {
     if (listDown(tx).length > 0) getSiteSnapshot(tx)
     detachRelapsedAlerts(tx)
     const activeRecords = listProblemRecords(tx).filter(({ key }) => updateProblem(tx, key))
+    if (this.#hasChanged) this.#changedMs = tx.nowMs
+    this.#hasChanged = false
+    const isResting = Math.abs(tx.nowMs - this.#changedMs) >= SETTLE_MS && areAtRest(tx, activeRecords)
     pruneRecords(tx)
     tx.afterCommit(() => {
       this.#lastCheckMs = tx.nowMs
       this.#hasActiveProblems = activeRecords.length > 0
+      this.#isAtRest = isResting
     })
     return false
   }
+}
+
+function areAtRest(tx: AlertTransaction, records: readonly ProblemRecord[]): boolean {
+  return records.every(({ key }) => {
+    const record = getProblemRecord(tx, key)
+    return record === undefined || isAtRest(record, loadProblemMembers(tx, record), listDown(tx), tx.nowMs)
+  })
 }
 
 /**
