@@ -200,7 +200,10 @@ export class RunningDaemon implements Daemon {
       state: initialState(journal.load(), components.policy, clock.now()),
       findGuestHost: (guest) => findGuestHost(this, guest),
       onEvent: (event) => this.#publish(event),
-      onDecided: (state, input, now, events) => deps.recorder?.recordDecision(state, input, now, events),
+      onDecided: (state, input, now, events) => {
+        deps.recorder?.recordDecision(state, input, now, events)
+        if (events.length > 0 || input.kind === 'service-changes') this.#handleChange()
+      },
       onInboxItems: (incoming, committed) => {
         if (this.#alertService !== undefined) this.#alertService.handleCoreAlerts(incoming, committed)
         else void this.loaded.then(() => this.#alerts.handleCoreAlerts(incoming, committed))
@@ -664,6 +667,12 @@ export class RunningDaemon implements Daemon {
     })
   }
 
+  /** Checks and problems read the state, but look at it only rarely while nothing happens. */
+  #handleChange(): void {
+    this.#services.proxmox.handleChange()
+    this.#alertService?.path.wake()
+  }
+
   #publish(event: Event): void {
     for (const listener of [...this.#listeners]) {
       try {
@@ -676,8 +685,7 @@ export class RunningDaemon implements Daemon {
     this.archive.recordAbsence(event)
     const replacement = findReplacement(event)
     if (replacement !== undefined) void this.loaded.then(() => this.#ignoreRules.apply([replacement]))
-    this.#services.proxmox.handleEvent()
-    this.#alertService?.handleEvent()
+    this.#alertService?.scheduleHealthCheck()
     if (this.#pendingDevices.length > 0) void this.#replaceIdleDevices()
   }
 

@@ -29,7 +29,7 @@ type OptionalServicesDeps = Omit<ClusterServiceDeps, 'configuration' | 'patchRun
 type ProxmoxServiceApi = Pick<
   ClusterService,
   | 'findHostName'
-  | 'handleEvent'
+  | 'handleChange'
   | 'nodeWatchdogs'
   | 'guestWatchdogs'
   | 'guestOrderService'
@@ -44,7 +44,7 @@ type UpsServiceApi = Pick<UpsService, 'control' | 'configure' | 'close'>
 
 const NOOP_PROXMOX_SERVICE: ProxmoxServiceApi = {
   findHostName: () => undefined,
-  handleEvent() {},
+  handleChange() {},
   guestWatchdogs: () => undefined,
   guestOrderService: () => undefined,
   guestRemedies: () => undefined,

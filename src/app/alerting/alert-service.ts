@@ -166,12 +166,6 @@ export class AlertService {
     else this.path.notifyDirectly(incoming)
   }
 
-  /** An event of the core can change a problem, or the watchdog's health, without raising an alert. */
-  handleEvent(): void {
-    this.path.wake()
-    this.scheduleHealthCheck()
-  }
-
   scheduleHealthCheck(): void {
     this.#outgoingHeartbeats.scheduleHealthCheck()
   }

@@ -147,7 +147,7 @@ export class ClusterService {
   }
 
   /** Lets the checks see what the core has just decided. */
-  handleEvent(): void {
+  handleChange(): void {
     this.#monitor?.handleChange()
   }
 
