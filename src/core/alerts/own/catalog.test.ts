@@ -3,7 +3,7 @@ import { describe, expect, expectTypeOf, test } from 'vitest'
 import { type BuiltInAlertName, CHECK_ALERT_NAMES } from '../../alert-catalog/names.ts'
 import { buildRunbookLink } from '../../alert-catalog/table.ts'
 import { ALL_CHECKS, isCheckAlert } from '../../checks/catalog.ts'
-import { BUILT_IN_ALERTS, LASTING_ALERTS } from './catalog.ts'
+import { BUILT_IN_ALERTS, findAlertCondition, LASTING_ALERTS } from './catalog.ts'
 import type { OwnAlert } from './declaration.ts'
 import type { SITE_ALERTS } from './site-conditions.ts'
 import { TRIGGERS } from './triggers.ts'
@@ -24,6 +24,11 @@ describe('the alert catalog', () => {
       expect(headings).toContain(hash)
     },
   )
+
+  test('the alert of a check that is reported only once says so in its definition, which a new leader reads', () => {
+    expect(findAlertCondition('PveGuestLeftDown')?.alert.isReportedOnce).toBe(true)
+    expect(findAlertCondition('PveGuestDown')?.alert.isReportedOnce).toBeUndefined()
+  })
 
   test('a declaration that lacks a part does not compile', () => {
     type Lasting = typeof POWER_ALERTS.UpsOnBattery

@@ -47,7 +47,7 @@ export const BUILT_IN_ALERTS: Readonly<Record<BuiltInAlertName, AlertDefinition>
 }
 
 function toDefinition(alert: DeclaredAlert): AlertDefinition {
-  const { description, firstStep, forMs, keepFiringMs, everyTime, flapDamping } = alert
+  const { description, firstStep, forMs, keepFiringMs, everyTime, flapDamping, isReportedOnce } = alert
   const gravity =
     alert.severity === 'critical'
       ? { severity: alert.severity, stake: alert.stake, disruptiveIf: alert.disruptiveIf }
@@ -62,6 +62,7 @@ function toDefinition(alert: DeclaredAlert): AlertDefinition {
     keepFiringMs,
     everyTime,
     flapDamping,
+    isReportedOnce,
   }
 }
 
