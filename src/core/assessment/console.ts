@@ -1,5 +1,5 @@
-import { findOwnersStart } from '../cluster/guest-tasks.ts'
-import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
+import { findOwnersStartMs } from '../cluster/guest-tasks.ts'
+import type { GuestModel } from '../cluster/model-types.ts'
 import { toWallMs } from '../cluster/node-times.ts'
 import { CONSOLE_TASKS, isTaskForGuest } from '../cluster/tasks.ts'
 import { elapsedMs, HOUR_MS, MINUTE_MS } from '../time.ts'
@@ -54,10 +54,4 @@ function listApplicationFailureTimes(guest: GuestModel, { evidence, now }: Guest
   return applications
     .filter(isLetRing)
     .flatMap(({ absentSince }) => (absentSince ? now.wallMs - elapsedMs(absentSince, now) : []))
-}
-
-/** The watchdog's own starts do not count, so that a repair does not postpone the ring. */
-function findOwnersStartMs(guest: GuestModel, model: ClusterModel): number {
-  const task = findOwnersStart(guest, model)
-  return task === undefined ? Number.NEGATIVE_INFINITY : toWallMs(model, task.node, task.endS ?? task.startS)
 }

@@ -1,6 +1,7 @@
 import { memoizeByIdentity } from '../state/memoize.ts'
 import { isManagedByHa } from './guest-state.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
+import { toWallMs } from './node-times.ts'
 import { getAuthId, getTaskBootS, isRunning, isTaskForGuest, isTaskSuccessful } from './tasks.ts'
 import type { Task } from './types.ts'
 
@@ -92,6 +93,12 @@ export function findOwnersStart(guest: GuestModel, { tasks, authId }: ClusterMod
   const own = ofGuest.filter((task) => getAuthId(task) === authId)
   const others = ofGuest.filter((task) => !own.some((each) => each === task || isEndOfReboot(task, each)))
   return findLastStart(guest, others)
+}
+
+/** Returns the wall clock time at which the owner's latest start ended, or -Infinity. A repair thus postpones no ring. */
+export function findOwnersStartMs(guest: GuestModel, model: ClusterModel): number {
+  const task = findOwnersStart(guest, model)
+  return task === undefined ? Number.NEGATIVE_INFINITY : toWallMs(model, task.node, task.endS ?? task.startS)
 }
 
 /** Whoever has asked for the reboot of a VM, root@pam starts it again in a further task (`qm cleanup`). */

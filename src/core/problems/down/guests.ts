@@ -4,9 +4,8 @@ import type { GuestAssessment } from '../../assessment/types.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
 import { wasRunningOn } from '../../cluster/guest-runs.ts'
 import { isSilenced } from '../../cluster/guest-state.ts'
-import { findOwnersStart } from '../../cluster/guest-tasks.ts'
+import { findOwnersStartMs } from '../../cluster/guest-tasks.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
-import { toWallMs } from '../../cluster/node-times.ts'
 import { getDependencies, isWatchdogGuest } from '../../dependencies/queries.ts'
 import { isGuestPending } from '../../queries/plan-progress.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
@@ -147,8 +146,7 @@ function followRetry(
   if (known.retry === undefined || wait === undefined) return known.retry
   const latestMs = site.now.wallMs + START_MS
   // The stop before a further start can fall between two polls, so that only the start's task shows it.
-  const start = findOwnersStart(guest, model)
-  const earliestMs = start === undefined ? 0 : toWallMs(model, start.node, start.startS) + START_MS
+  const earliestMs = findOwnersStartMs(guest, model) + START_MS
   // The clock may have been set back.
   return { deadlineMs: Math.min(Math.max(known.retry.deadlineMs ?? latestMs, earliestMs), latestMs) }
 }
