@@ -104,9 +104,10 @@ function decideByNeed(context: NotificationContext): PostDecision {
   const worsened = listWorsenedAlerts(context)
   const { mayBeAsleep, isSoundDue, keys: sleepKeys } = followSleep(context)
   const facts = gatherOpenFacts(context, { severity: built.severity, isReminder, worsened, mayBeAsleep })
+  const due = isNeeded && facts.hasGroundToRing ? withoutStuckRetries(context) : context
   const changes = [
-    ...(isNeeded && !facts.hasGroundToRing ? listSignificantChangeKeys(context) : listMilestoneKeys(context, isNeeded)),
-    ...listTaskKeys(context, [...context.calls, ...rings]),
+    ...(isNeeded && !facts.hasGroundToRing ? listSignificantChangeKeys(due) : listMilestoneKeys(due, isNeeded)),
+    ...listTaskKeys(due, [...context.calls, ...rings]),
   ]
   const isPost =
     matchesRingRule(facts) ||
@@ -126,6 +127,15 @@ function decideByNeed(context: NotificationContext): PostDecision {
     rings,
     rate,
   }
+}
+
+/** A guest that sticks after the owner's start is about to ring, so a post would only make a sound just before that. */
+function withoutStuckRetries(context: NotificationContext): NotificationContext {
+  const { members, down, nowMs } = context
+  const awaited = down.flatMap(({ retry, alerts }) => (nowMs < (retry?.deadlineMs ?? 0) ? alerts : []))
+  const isAboutToRing = ({ alert }: ProblemMember) =>
+    alert.name === 'PveGuestStuck' && awaited.includes(alert.fingerprint)
+  return { ...context, members: members.filter((member) => !isAboutToRing(member)) }
 }
 
 /** A consequence is left to the post about its cause, such as a root disk to its storage. Damaged data is not. */
