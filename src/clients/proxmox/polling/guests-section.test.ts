@@ -25,9 +25,9 @@ function section(
   const clock = new ManualClock()
   const endpoint = fakeEndpoint('x', clock, script)
   const reader = new GuestsSection(() => 0.5)
-  const read = async (rows: readonly GuestResource[], node = 'pve1') => {
+  const read = async (rows: readonly GuestResource[], node = 'pve1', storages: Resources['storages'] = []) => {
     const before = endpoint.receivedRequests.length
-    const resources: Resources = { guests: rows, nodes: [], storages: [] }
+    const resources: Resources = { guests: rows, nodes: [], storages }
     const request: Parameters<GuestsSection['read']>[0]['request'] = (request) =>
       endpoint.call(request, { section: 'guests' })
     const outcome = await reader.read({ node, request, now: () => clock.now(), resources })
@@ -60,6 +60,17 @@ test('a guest whose resource row changed is read before those whose data has exp
   await clock.advance(3_600_000)
   const { asked } = await read(guests(10, ({ vmid }) => (vmid === 107 ? { lock: 'backup' } : {})))
   expect(asked[0]?.path).toBe('/nodes/pve1/qemu/107/config')
+})
+
+test('when a storage goes away, the disks of each guest are read once more, and no agent is asked', async () => {
+  const config = { agent: '1', scsi0: 'local:vm-100-disk-0' }
+  const { read } = section(({ path }) => ({ data: path.endsWith('/config') ? config : [] }))
+  const nas = (status: string) => readResources([{ type: 'storage', node: 'pve1', storage: 'nas', status }])?.storages
+  await read(guests(1), 'pve1', nas('available'))
+  config.scsi0 = 'nas:100/vm-100-disk-0.qcow2'
+  const { asked, value } = await read(guests(1), 'pve1', nas('unknown'))
+  expect([asked.length, value?.['qemu/100']?.storages]).toEqual([1, ['nas']])
+  expect((await read(guests(1), 'pve1', nas('unknown'))).asked).toEqual([])
 })
 
 test('the agent of a VM is not asked for its addresses during a backup, and the known ones are kept', async () => {

@@ -1,5 +1,5 @@
 import { RequestFailures } from '../../../core/cluster/last-answers.ts'
-import type { GuestConfig, GuestResource } from '../../../core/cluster/types.ts'
+import type { GuestConfig, GuestResource, Resources } from '../../../core/cluster/types.ts'
 import { asRow } from '../../../core/lenient-parse.ts'
 import { elapsedMs, HOUR_MS, type Instant, MINUTE_MS } from '../../../core/time.ts'
 import type { CallFailure } from '../api/endpoint.ts'
@@ -31,12 +31,14 @@ type CachedGuest = {
   readonly key: string
   readonly cachedAt: Instant
   readonly ttlMs: number
+  /** Set if a storage has gone away since, which the guest may have been given meanwhile. */
+  readonly areNeedsInDoubt?: true
 }
 
 /**
  * Reads the configuration of each guest on a node. A configuration is read when the guest is new or its row in
- * `/cluster/resources` changes. It is also refreshed about once an hour. Each poll reads only a few guests to keep the
- * load steady.
+ * `/cluster/resources` changes, and when a storage goes away. It is also refreshed about once an hour. Each poll reads
+ * only a few guests to keep the load steady.
  */
 export class GuestsSection implements SectionReader<'guests'> {
   readonly section = 'guests'
@@ -45,6 +47,7 @@ export class GuestsSection implements SectionReader<'guests'> {
   /** When each guest last made a poll fail. These guests are read last, so that they do not hold up the others. */
   readonly #failedAt = new Map<string, Instant>()
   readonly #failures = new RequestFailures()
+  #availableStorages: ReadonlySet<string> = new Set()
   /**
    * The time of the last permission error from a guest agent request. Agent requests are paused for an hour after it.
    */
@@ -61,6 +64,7 @@ export class GuestsSection implements SectionReader<'guests'> {
     const ids = new Set(nodeGuests.map(({ id }) => id))
     for (const id of this.#cachedGuests.keys()) if (!ids.has(id)) this.#cachedGuests.delete(id)
     for (const id of this.#failedAt.keys()) if (!ids.has(id)) this.#failedAt.delete(id)
+    this.#followStorages(resources, node)
     for (const [index, guest] of this.#guestsToRefresh(nodeGuests, context.now()).entries()) {
       const hasFailedBefore = this.#failedAt.delete(guest.id)
       const failure = await this.#readGuest(guest, context)
@@ -72,6 +76,14 @@ export class GuestsSection implements SectionReader<'guests'> {
     return { ok: true, at: context.now(), value: this.#configsById() }
   }
 
+  #followStorages({ storages }: Resources, node: string): void {
+    const rows = storages.filter((row) => row.node === node && row.status === 'available')
+    const before = this.#availableStorages
+    this.#availableStorages = new Set(rows.map(({ storage }) => storage))
+    if (before.isSubsetOf(this.#availableStorages)) return
+    for (const [id, cached] of this.#cachedGuests) this.#cachedGuests.set(id, { ...cached, areNeedsInDoubt: true })
+  }
+
   #guestsToRefresh(guests: readonly GuestResource[], now: Instant): readonly GuestResource[] {
     const dueGuests = guests.flatMap((guest) => {
       const failedAt = this.#failedAt.get(guest.id)
@@ -80,7 +92,7 @@ export class GuestsSection implements SectionReader<'guests'> {
       if (cached === undefined) return [{ guest, urgency: Number.POSITIVE_INFINITY }]
       const overdueMs = elapsedMs(cached.cachedAt, now) - cached.ttlMs
       if (cached.key !== guestCacheKey(guest)) return [{ guest, urgency: HOUR_MS + overdueMs }]
-      return overdueMs >= 0 ? [{ guest, urgency: overdueMs }] : []
+      return overdueMs >= 0 || cached.areNeedsInDoubt ? [{ guest, urgency: overdueMs }] : []
     })
     // Read changed guests first, then guests whose cache entry has expired.
     dueGuests.sort((a, b) => (a.urgency === b.urgency ? 0 : b.urgency - a.urgency))
@@ -98,6 +110,7 @@ export class GuestsSection implements SectionReader<'guests'> {
     if (this.#failures.record(guest.id, !response.ok && isFailureOfRequest(response), context.now())) return undefined
     const config = response.ok ? readGuestConfig(response.value.data) : undefined
     if (response.ok && config === undefined) return unexpectedFormatFailure(response.value.at, path)
+    if (this.#settleNeeds(guest, config, context.now())) return undefined
     const fetched = config === undefined ? NO_ADDRESSES : await this.#fetchReportedAddresses(guest, config, context)
     const stands = this.#failures.record(`${guest.id}/addresses`, fetched === undefined, context.now())
     const reported = (stands ? this.#cachedGuests.get(guest.id)?.config : fetched) ?? NO_ADDRESSES
@@ -116,6 +129,17 @@ export class GuestsSection implements SectionReader<'guests'> {
       ttlMs: (awaitsAddress || stands ? MINUTE_MS : HOUR_MS) * (0.75 + this.#random() / 4),
     })
     return undefined
+  }
+
+  /** Renews only the needs of an entry that is otherwise current, because the missing storage may have stalled the agent. */
+  #settleNeeds(guest: GuestResource, config: GuestConfig | undefined, now: Instant): boolean {
+    const cached = this.#cachedGuests.get(guest.id)
+    if (!cached?.areNeedsInDoubt || cached.config === undefined || config === undefined) return false
+    if (cached.key !== guestCacheKey(guest) || elapsedMs(cached.cachedAt, now) >= cached.ttlMs) return false
+    const { storages, hostPaths, startNeeds } = config
+    const renewed = { ...cached.config, storages, hostPaths, startNeeds }
+    this.#cachedGuests.set(guest.id, { ...cached, config: renewed, areNeedsInDoubt: undefined })
+    return true
   }
 
   /**
