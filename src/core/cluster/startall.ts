@@ -30,6 +30,10 @@ type EarlierStartall = Startall & { readonly bootedS: number }
 
 /** Two estimates of when the same boot began differ by less than this. */
 const SAME_BOOT_S = 60
+/** Unless something holds it back, the task of a boot begins within this uptime. */
+const PROMPT_STARTALL_S = 120
+/** The journal shows within this time who has begun a task. */
+const JOURNAL_DELAY_S = 60
 
 /** Returns the `startall` of a node's current boot, or undefined if nothing shows that it has begun. */
 export function findStartall(node: string, evidence: StartallEvidence, last?: EarlierStartall): Startall | undefined {
@@ -45,12 +49,20 @@ export function findStartall(node: string, evidence: StartallEvidence, last?: Ea
     ),
   )
   const task = [...byId.values()].sort((a, b) => a.startS - b.startS).find((each) => !hasSkippedGuest(each, evidence))
-  if (task !== undefined) return { state: getState(task), atS: getTaskTimeS(task) }
+  if (task !== undefined)
+    return { state: awaitsJournal(task, model) ? 'running' : getState(task), atS: getTaskTimeS(task) }
   if (ownLog === undefined) return undefined
   const misdated = findMisdatedStartall(node, ownLog, last, evidence)
   if (misdated !== undefined) return misdated
   if (!isShownByRunningGuests(node, ownLog, evidence)) return undefined
   return { state: 'ended', atS: getNodeTimes(model, node).nowS }
+}
+
+/** A late task may be a person's bulk start, which can end before the journal has shown that. */
+function awaitsJournal(task: Task, model: ClusterModel): boolean {
+  const { nowS, bootedS = 0 } = getNodeTimes(model, task.node)
+  const uptimeS = task.startS - getTaskBootS(task)
+  return uptimeS > PROMPT_STARTALL_S && Math.abs(nowS - bootedS - uptimeS) < JOURNAL_DELAY_S
 }
 
 /** Returns the latest `startall` in a node's own log, if its date is wrong and nothing places it in an earlier boot. */
