@@ -13,7 +13,7 @@ import { DNS_ID } from './ports.ts'
 
 /** Pi-hole, AdGuard Home and Technitium have their web pages on these ports. */
 const PAGE_PORTS = [80, 443, 5380]
-const PAGE_NAMES = /\b(?:pi-?hole|adguard|technitium)\b/i
+const SERVER_NAMES = /\b(?:pi-?hole|adguard|technitium)/i
 
 export const isNameServerTag = (tag: string) => /^provides-name-server(?:\.|$)/i.test(tag)
 
@@ -36,7 +36,7 @@ export function mayHaveDns(
   const address = observations.address ?? record.address
   if (address === undefined || findSubnet({ subnets: listOwnSubnets(state) }, [address]) !== ROUTED) return true
   const pageNames = listAsChosen(watched).flatMap((each) => withName(record, { ...each, name: undefined }).name ?? [])
-  return isNameServer(guest, cluster, state) || pageNames.some((name) => PAGE_NAMES.test(name))
+  return isNameServer(guest, cluster, state) || [guest.name, ...pageNames].some((name) => SERVER_NAMES.test(name))
 }
 
 /** A pod has a network of its own, but the subnet of its machine is not behind the router either. */

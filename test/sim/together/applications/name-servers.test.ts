@@ -192,6 +192,13 @@ test('a channel without an address is reported at once, and does not excuse the 
   expect(phone.rings.slice(1)).toMatchObject([{ text: expect.stringContaining('DNS (port 53/udp)') }])
 })
 
+test('a DNS that hangs rings, although the watchdog looks its channel up there', async () => {
+  const { wait, act, phone } = await openPihole()
+  act('application-die', { port: DNS, how: 'timeout' })
+  await wait(9)
+  expect(phone.rings).toMatchObject([{ text: expect.stringContaining('DNS (port 53/udp)') }])
+})
+
 test('a DNS does not share the time for which its web page may be off', async () => {
   const guests = [{ vmid: 103, checks: [{ port: 8096, downAfter: '1h' }] }]
   const { wait, act, levels } = await open({ discover: true, guests }, { guest: PIHOLE })
@@ -394,13 +401,14 @@ test.each([
 })
 
 test.each([
-  ['Jellyfin', [], false],
-  ['Pi-hole minecraft', [], true],
-  ['Jellyfin', ['provides-name-server'], true],
+  ['Jellyfin', {}, false],
+  ['Pi-hole minecraft', {}, true],
+  ['Jellyfin', { tags: ['provides-name-server'] }, true],
+  ['Login', { name: 'adguardhome' }, true],
 ])(
-  'behind a router that answers DNS, a guest with the page %s and the tags %j has a DNS at the first scan: %s',
-  async (title, tags, hasDns) => {
-    const guest = { tags, addresses: ['198.51.100.30'], applications: [{ port: 80, title }] }
+  'behind a router that answers DNS, a guest with the page %s and %j has a DNS at the first scan: %s',
+  async (title, fields, hasDns) => {
+    const guest = { ...fields, addresses: ['198.51.100.30'], applications: [{ port: 80, title }] }
     const prepare = ({ network, surroundings }) => (network.dnsRedirectedTo = surroundings.gateway)
     const night = await open({ discover: true }, { guest, prepare })
     await night.wait(3)
