@@ -137,7 +137,7 @@ test.for<[string, string, Happening, SiteSpec?]>([
   await site.pass(5)
   expect(actions(site)).toEqual([])
   expect(site.messages('guest-hung')[0]).toContain(`(Reason code: ${code})`)
-  expect(site.messages('guest-hung')[0]).toContain('qm stop 100 && qm wait 100 && qm start 100')
+  expect(site.messages('guest-hung')[0]).toContain('qm stop 100; qm wait 100 && qm start 100')
 })
 
 test('a frozen process whose VM keeps sending is not said to await its reset', async () => {

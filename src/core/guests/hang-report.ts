@@ -85,6 +85,14 @@ function hasHungLongEnough(monitor: GuestMonitorState): boolean {
   return reportDeferredAt === undefined || elapsedMs(reportDeferredAt, sampledAt) >= SETTLING_MS
 }
 
+/** Only its packets can show that a VM with neither an agent nor an application works although its monitor is silent. */
+function hasOtherSign(guest: GuestModel, monitor: GuestMonitorState, applications: GuestApplications): boolean {
+  if (guest.agent === true || listWatched(applications).length > 0)
+    return listApplicationSigns(applications, REPORT_AFTER_MS).length > 0
+  const { sampledAt = applications.now, silentSince = sampledAt } = monitor.observations
+  return elapsedMs(silentSince, sampledAt) < REPORT_AFTER_MS
+}
+
 /** Returns the kind of hang to report now, if any. A VM that owes a sign of life after a failure is reported as stuck. */
 export function findReportableHang(
   guest: GuestModel,
@@ -93,8 +101,7 @@ export function findReportableHang(
   { wait }: GuestAssessment,
 ): 'usual' | 'of-process' | 'in-boot' | undefined {
   if (!hasHungLongEnough(monitor)) return undefined
-  if (isUnresponsive(monitor))
-    return listApplicationSigns(applications, REPORT_AFTER_MS).length > 0 ? undefined : 'of-process'
+  if (isUnresponsive(monitor)) return hasOtherSign(guest, monitor, applications) ? undefined : 'of-process'
   if (!hasMissedPings(monitor)) return undefined
   if (monitor.record.run.agentAnswered) return 'usual'
   // A sign of life during a wait may be newer than the last sample.
@@ -143,7 +150,8 @@ export function adviseOnReset(
 }
 
 function formatResetCommands(vmid: number, monitor: GuestMonitorState): string {
-  // For an HA guest, `qm stop` only queues a request, which would override a start that follows at once.
-  if (isUnresponsive(monitor)) return `qm stop ${vmid} && qm wait ${vmid} && qm start ${vmid}`
+  // For an HA guest, `qm stop` only queues a request, which would override a start that follows at once. It fails at the
+  // lock while the watchdog is stopping the VM, but still counts as the owner's stop, so the start has to follow anyway.
+  if (isUnresponsive(monitor)) return `qm stop ${vmid}; qm wait ${vmid} && qm start ${vmid}`
   return isHalted(monitor) ? `qm reset ${vmid} && qm resume ${vmid}` : `qm reset ${vmid}`
 }

@@ -165,7 +165,11 @@ export class GuestMonitor {
     )
     if (vms.some((guest) => guest.agent === true || this.#isWatchedClosely(guest))) await this.#readPermissions(model)
     const watchedGuests = vms.filter(
-      (guest) => this.#isWatchedClosely(guest) || this.#shouldPing(guest) || this.#hasFailingApplication(guest),
+      (guest) =>
+        this.#isWatchedClosely(guest) ||
+        this.#shouldPing(guest) ||
+        this.#hasFailingApplication(guest) ||
+        this.#mayBeFrozen(guest),
     )
     const byNode = Map.groupBy(watchedGuests, ({ node }) => node)
     await Promise.all([...byNode].map(([node, guests]) => this.#pollNode(node, guests, model)))
@@ -224,6 +228,11 @@ export class GuestMonitor {
   /** Only a sample tells a dead application from a hung QEMU process. */
   #hasFailingApplication(guest: GuestModel): boolean {
     return guest.running === true && findLatestFailureMs(this.applications.get(guest)) !== undefined
+  }
+
+  /** The row of a VM whose monitor has not responded lacks the writes. */
+  #mayBeFrozen({ id, running, row }: GuestModel): boolean {
+    return (running === true && row.diskWriteBytes === 0) || isUnresponsive(this.guestStates.getState(id))
   }
 
   #shouldPing(guest: GuestModel): boolean {

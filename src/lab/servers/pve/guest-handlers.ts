@@ -34,7 +34,9 @@ export function buildGuestRow(
     ...(service === undefined ? {} : { hastate: service.state }),
   }
   if (status === 'unknown') return row
-  return { ...row, name: guest.name, template: toFlag(guest.template), ...usageFields(call, view), maxcpu: guest.cores }
+  // The disk counters come from the QEMU monitor (`vmstatus` in PVE/QemuServer.pm).
+  const usage = { ...usageFields(call, view), ...(isMonitorBlocked(guest) && { diskread: 0, diskwrite: 0 }) }
+  return { ...row, name: guest.name, template: toFlag(guest.template), ...usage, maxcpu: guest.cores }
 }
 
 /**

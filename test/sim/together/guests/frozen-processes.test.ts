@@ -13,7 +13,7 @@ import { countWords, MAX_RING_WORDS } from '../sites/arrivals.ts'
 import { Phone } from './phone.ts'
 
 const NTFY = { name: 'ntfy', type: 'ntfy', topic: 'lab', answerTopic: 'answers', token: { env: 'TOKEN' } }
-const COMMANDS = 'qm stop 103 && qm wait 103 && qm start 103'
+const COMMANDS = 'qm stop 103; qm wait 103 && qm start 103'
 
 /** Opens a site without `guests.restart`, on which the QEMU process of minecraft (103) has just frozen. */
 async function openFrozen({ recover = true, guest = {}, sections = {} } = {}) {
@@ -116,6 +116,21 @@ test('a frozen VM stays off if its owner tries to stop it too', async () => {
   expect([night.requests(), night.guest.running, night.phone.rings]).toEqual([['stop'], false, []])
 })
 
+test('the commands of the ring bring a frozen VM back although the watchdog is stopping it', async () => {
+  const night = await openFrozen({ recover: false })
+  const { phone, wait, guest, act } = night
+  await wait(7, () => phone.rings.length > 0)
+  phone.press('Reset VM')
+  await night.awaitStop()
+  await wait(0.5)
+  // This stop fails at the lock, so a shell runs the other commands only after a semicolon.
+  stopAs(night, 'root@pam')
+  await wait(2, () => !guest.running)
+  if (phone.rings[0].text.includes('qm stop 103;')) act('guest-start')
+  await wait(6)
+  expect([guest.running, phone.rings.length, phone.posts.at(-1).status]).toEqual([true, 1, 'resolved'])
+})
+
 test.each([
   ['stop', 0, true],
   ['start', 0.5, false],
@@ -165,6 +180,21 @@ test('with pending changes, only the page offers to reset a frozen VM, and its d
   const remedy = await readRemedy(night)
   const { will, against } = (await ask(night, (daemon) => buildPreview(daemon, remedy))).value
   expect([...will, ...against].join(' ')).toMatch(/stopped on pve1.*then started.*Unsaved data.*pending changes/)
+})
+
+test.each([
+  ['rings, and its button brings it back', true],
+  ['does not ring while it sends packets', false],
+])('a frozen VM without an agent or an application %s', async (_, isSilent) => {
+  const night = await openFrozen({ recover: false, guest: { agent: false }, sections: { applications: undefined } })
+  const { phone, wait, guest, requests } = night
+  if (!isSilent) getGuestSystem(guest).frozen = undefined
+  await wait(7)
+  expect(phone.rings.map(({ text }) => text)).toEqual(isSilent ? [expect.stringContaining('is frozen')] : [])
+  if (!isSilent) return
+  phone.press('Reset VM')
+  await wait(13)
+  expect([requests(), phone.rings.length, phone.posts.at(-1).status]).toEqual([['stop', 'start'], 1, 'resolved'])
 })
 
 deepTest('a VM that freezes for the third time within a day rings', async () => {
