@@ -27,6 +27,7 @@ export function findStanding(guest: GuestModel, facts: GuestFacts): Standing {
   const { stop, stoppedMs, startedMs = 0 } = evidence.guestRuns?.[guest.id] ?? {}
   const stopped = stop && { stop, ...explainStop(guest, stop, facts) }
   if (isStopped(guest, facts)) return { condition: 'stopped', stoppedMs, ...stopped }
+  if (hasStoppedWithoutQuorum(guest, facts)) return { condition: 'stopped', cause: 'unexplained' }
   const wait = findWait(guest, facts)
   // Proxmox lists the guests of a dead node as running for a while, and again just after its boot.
   if (evidence.isNodeDead?.(guest.node, model)) return { condition: 'node-down', stoppedMs, wait, ...stopped }
@@ -51,6 +52,14 @@ function followRestartedHang(startedMs: number, { now }: GuestFacts): Standing {
 
 function isStopped(guest: GuestModel, facts: GuestFacts): boolean {
   return guest.running === false || isStranded(guest, facts) || isStartedOnlyForBackup(guest, facts)
+}
+
+/** The guest's record sees no stop without quorum, but it knows of the run in this boot, and of any task that has ended it. */
+function hasStoppedWithoutQuorum(guest: GuestModel, { model, evidence }: GuestFacts): boolean {
+  if (!guest.isStoppedWithoutQuorum) return false
+  const { seenS = 0, stoppedMs, task } = evidence.guestRuns?.[guest.id] ?? {}
+  const { bootedS = Infinity } = getNodeTimes(model, guest.node)
+  return stoppedMs === undefined && seenS > bootedS && (task === undefined || task.kind === 'start')
 }
 
 /**

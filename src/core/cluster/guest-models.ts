@@ -1,6 +1,6 @@
 import { getBackupJobState, isBackupExpected } from './backup-results.ts'
 import type { Identities } from './identities.ts'
-import { findLastAnswer } from './last-answers.ts'
+import { findLastAnswer, isListedAsStopped } from './last-answers.ts'
 import type { GuestModel } from './model-types.ts'
 import { findGuestTask, isRunning } from './tasks.ts'
 import { listNodeReadings, type TrustedReading, type TrustedViewContext } from './trusted-readings.ts'
@@ -52,6 +52,7 @@ export function buildGuestModels(sources: GuestModelInputs): readonly GuestModel
         running: hasProcess,
         frozen: hasProcess === true && row.status !== 'running' ? row.status : undefined,
         lastAnswer: hasProcess === undefined ? findLastAnswer(row, resources, sources.viewContext) : undefined,
+        isStoppedWithoutQuorum: hasProcess === undefined ? isListedAsStopped(row, sources.viewContext) : undefined,
         row,
         ageMs: resources.ageMs,
         ha: service && { state: service.state, requestState: service.requestState },

@@ -53,6 +53,15 @@ export function findLastAnswer(
   return row.status === 'unknown' ? undefined : { row, ageMs: resources.ageMs, hasQuorum: true }
 }
 
+/** Reports whether a node without quorum lists one of its guests as stopped, and its tasks would show who has stopped it. */
+export function isListedAsStopped({ id, node }: GuestResource, context: TrustedViewContext): boolean {
+  const view = context.views.views[node]
+  if (view === undefined || context.viewComparison.views[node]?.viewQuality !== 'no-quorum') return false
+  const list = getNodeReading(context, view, 'resources')
+  if (!list?.fresh || !getNodeReading(context, view, 'tasks')?.fresh) return false
+  return list.value.guests.some((own) => own.id === id && own.node === node && own.status === 'stopped')
+}
+
 /** Returns a guest as its last answer shows it, if its state is not known otherwise. */
 export function withLastAnswer(guest: GuestModel): GuestModel {
   if (guest.lastAnswer === undefined || guest.running !== undefined) return guest

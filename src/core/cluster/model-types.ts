@@ -142,6 +142,8 @@ export type GuestModel = {
   readonly frozen?: string
   /** While `running` is unknown, the row that stands after a failed request or comes from a node without quorum. */
   readonly lastAnswer?: { readonly row: GuestResource; readonly ageMs: number; readonly hasQuorum: boolean }
+  /** While `running` is unknown, whether its node has no quorum and lists it as stopped. */
+  readonly isStoppedWithoutQuorum?: boolean
   /** The guest's latest entry in the cluster resource list. */
   readonly row: GuestResource
   readonly ageMs: number

@@ -68,6 +68,7 @@ const guestDown: CheckAlert = {
       .filter((stopped) => isExpectedToRun(stopped.guest, stopped))
       .map((stopped) => toFinding(stopped, describeStoppedGuest(stopped.guest, context))),
   isKnown(context, subject) {
+    if (isUnrecordedStop(subject, context)) return true
     if (!isGuestListFresh(context)) return false
     const guest = findGuestById(context.model, subject)
     if (guest === undefined || guest.template || hasRecovered('PveGuestDown', guest, context)) return true
@@ -85,6 +86,13 @@ const guestDown: CheckAlert = {
     const isHibernated = findExcuse(assessment, 'waives')?.code === 'hibernation'
     return isHibernated ? words`${name} is hibernated.` : words`${name} is no longer expected to run.`
   }),
+}
+
+/** Only a stop without quorum is found although the record lacks it. It must not fire if a late task or a start ends that finding. */
+function isUnrecordedStop(id: string, context: ClusterContext): boolean {
+  const isPending = context.open('PveGuestDown').some(({ subject, firing }) => subject === id && !firing)
+  const run = context.evidence.guestRuns?.[id]
+  return isPending && run !== undefined && run.stoppedMs === undefined && run.upMs === undefined
 }
 
 function toFinding(stopped: AssessedGuest, sentence: Words): Finding {

@@ -50,6 +50,7 @@ export function isAwaitingHaRepair(alert: 'PveHaError' | 'PveGuestDown', id: str
 /** Says what keeps a stopped guest down, and how to remove its lock. */
 export function explainStillDown(id: string, context: ClusterContext): Present | undefined {
   const guest = findGuestById(context.model, id)
+  if (guest?.isStoppedWithoutQuorum) return { remarks: `It cannot be started until ${guest.node} has quorum.` }
   if (guest?.running !== false) return undefined
   const remarks = `${describeObstacles(guest, context)}${adviseOnLocks([guest], context.model)}`.trim()
   return { remarks, firstStep: adviseOnFailedStart(guest, context) }

@@ -6,8 +6,8 @@ import { ask, CHECKED, open } from '../applications/night.ts'
 
 // The owner of two nodes without a QDevice shuts pve1 down. The guests of pve2 go on running without quorum.
 
-async function loseQuorum(sections = {}) {
-  const night = await open({ guests: [{ ...CHECKED, restart: true }] }, { spec: { nodes: '2' }, sections })
+async function loseQuorum(sections = {}, guest = {}) {
+  const night = await open({ guests: [{ ...CHECKED, restart: true }] }, { spec: { nodes: '2' }, sections, guest })
   await night.wait(5)
   night.site.act({ kind: 'shutdown', host: 'pve1' })
   await night.wait(6)
@@ -55,4 +55,28 @@ test('a guest that is killed on a node without quorum is not started', async () 
   act('guest-oom')
   await wait(10)
   expect([guestPosts()[0], requests()]).toEqual([expect.stringContaining('was killed'), []])
+})
+
+test('a guest that stops by itself on a node without quorum rings once, and has its all-clear', async () => {
+  const { site, act, wait, guestPosts, requests } = await loseQuorum({}, { onboot: true })
+  act('guest-stop')
+  await wait(5)
+  const listRings = () => guestPosts().filter((text) => text.includes('CRITICAL'))
+  expect(listRings()).toEqual([expect.stringMatching(/is stopped on pve2.*until pve2 has quorum/s)])
+  site.act({ kind: 'press-power-button', host: 'pve1' })
+  await wait(8)
+  act('guest-start')
+  await wait(5)
+  expect([listRings().length, requests()]).toEqual([1, []])
+  expect(guestPosts().at(-1)).toContain('RESOLVED minecraft (103) is running again')
+})
+
+test.each([
+  ['shuts it down', ({ act }) => act('guest-shutdown')],
+  ['reboots its node', ({ site }) => expect(site.act({ kind: 'reboot', host: 'pve2' })).toBe(true)],
+])('a guest on a node without quorum is not reported as down if its owner %s', async (_, stop) => {
+  const night = await loseQuorum({}, { onboot: true })
+  stop(night)
+  await night.wait(9)
+  expect([night.guest.running, night.guestPosts().filter((text) => text.includes('is stopped'))]).toEqual([false, []])
 })
