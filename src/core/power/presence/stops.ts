@@ -179,7 +179,7 @@ function isWedgedAfterBoot(state: State, { name }: HostPolicy, stop: HostStop): 
 /** A stop belongs to whoever had a reason to stop the host when it began, and to the owner if nobody else had. */
 function attributeStop(state: State, host: HostPolicy, stop: CleanStop): HostStop['by'] {
   const { name } = host
-  if (hasRequest(state, name, 'maintenance')) return 'owner'
+  if (hasRequest(state, name, 'maintenance') && !followsShutdownCommand(state, name, stop)) return 'owner'
   if (isOrderedByPlan(state, name, stop)) return 'plan'
   const mayBeOnMains = mayHaveBegunOnMains(state, host, stop) || isUnexplainedBySilentUps(state, host, stop)
   if (isDuringPowerFailure(state, host, stop) && !mayBeOnMains) return 'plan'
@@ -199,6 +199,13 @@ function isOrderedByPlan(state: State, name: string, { at, isFromJournal }: Clea
   const offAt = activePowerOutage(state)?.hosts[name]?.offAt
   const isSpent = isFromJournal === true && offAt !== undefined && isReached(offAt, at)
   return hostsShutDownByPlan(state)?.has(name) === true && !isSpent
+}
+
+/** Reports whether the plan sent its command to a host before the stop, and before any announcement of its owner. */
+function followsShutdownCommand(state: State, name: string, stop: CleanStop): boolean {
+  const shutdownAt = activePowerOutage(state)?.hosts[name]?.shutdownAt
+  if (shutdownAt === undefined || state.hosts[name]?.announcedStop !== undefined) return false
+  return isReached(shutdownAt, stop.at) && isOrderedByPlan(state, name, stop)
 }
 
 /** Reports whether a stop that was detected on battery may have begun before, and no UPS gave upsmon a reason for it. */

@@ -125,7 +125,7 @@ function setGuestStep(editor: OutageEditor, guest: GuestProgress, step: GuestPro
 /** Tells the owner that a host will not be started because it is in maintenance. */
 export function reportIfInMaintenance(editor: OutageEditor, host: HostProgress): void {
   const isStill = isInMaintenance(editor, host)
-  // The plan's own shutdown is recorded as the owner's only if the host was in maintenance at the time.
+  // A shutdown in maintenance is the owner's unless it followed the plan's command.
   if (!isStill && (host.shutdownAt === undefined || host.unseen || findShutdown(editor, host)?.by !== 'owner')) return
   const guests = editor.listHostGuests(host.host).map(formatGuestName)
   const guestsText = guests.length === 0 ? '' : ` Before the power failure, it ran ${formatList(guests)}.`

@@ -184,3 +184,17 @@ describe('a node that is shut down while the UPS is silent, after it last report
     expect(await night.comesBack('minecraft', 15)).toBe(true)
   })
 })
+
+test('a node that its owner began to shut down in maintenance stays off, although the plan’s command followed', async () => {
+  const { diary, findings, stillDown } = await playStory({
+    site: { ...UPS, nodes: '1', guestStop: 'slow' },
+    episodes: [
+      [0, 'maintenance', 'pve1', 18],
+      [1, 'blackout', '', 19],
+      [15.5, 'shutdown', 'pve1'],
+    ],
+  })
+  expect(diary.join('\n')).toMatch(/power-node-shutting-down.*claim-ended.*power-node-left-off/s)
+  expect(findings).toEqual([])
+  expect(stillDown).toContain('pve1')
+})

@@ -39,11 +39,6 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
     'other node asleep': others.some((node) => chronicle.absenceOf(node)?.isAsleep),
     'other node hung just after its cut': chronicle.cutBeforeOtherHang.has(subject),
     'spare lost power': spec.spare === 'yes' && subjectNode === cluster.nodes.at(-1) && absence?.by === 'power',
-    'shut down on battery during its maintenance':
-      chronicle.maintenanceUntilMs.has(subject) &&
-      absence?.by === 'watchdog' &&
-      absence.isOnBattery &&
-      absence.isShutdown === true,
     'spare hung without a meter':
       spec.spare === 'yes' &&
       spec.outlets === 'unmetered' &&

@@ -73,7 +73,6 @@ export type Circumstance =
   | 'other node asleep'
   | 'other node hung just after its cut'
   | 'spare lost power'
-  | 'shut down on battery during its maintenance'
   | 'blackout just after its shutdown'
   | 'upsd down before the power failure'
   | 'spare hung without a meter'

@@ -14,6 +14,22 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [0.25, 'blackout', '', 7],
     ],
   },
+  'a node that the plan has shut down in its maintenance does not stay off in silence if that ends on battery': {
+    broke: 'not rung',
+    site: { upses: 'one', outlets: 'none' },
+    episodes: [
+      [0, 'maintenance', 'pve3', 15],
+      [1, 'blackout', '', 20],
+    ],
+  },
+  'a node that the plan has shut down in its maintenance does not stay off in silence if that ends later': {
+    broke: 'not rung',
+    site: { nodes: '1', upses: 'one', timing: 'clock' },
+    episodes: [
+      [0, 'maintenance', 'pve1', 30],
+      [1, 'blackout', '', 17],
+    ],
+  },
   'a firmware update is not cut, and its owner is woken': {
     broke: 'cut in its firmware',
     site: { nodes: '1' },

@@ -306,15 +306,4 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) =>
       is(finding, 'not reported', 'no node had its address lately') && finding.subject.startsWith('the application of'),
   },
-  {
-    title: 'a node that the plan has shut down during its maintenance stays off without a ring after that maintenance',
-    story: {
-      site: { upses: 'one', outlets: 'none' },
-      episodes: [
-        [0, 'maintenance', 'pve3', 15],
-        [1, 'blackout', '', 20],
-      ],
-    },
-    matches: (finding) => is(finding, 'not rung', 'shut down on battery during its maintenance'),
-  },
 ]
