@@ -16,6 +16,18 @@ export const LRM_IDLE_MS = 640_000
  */
 const STALE_LRM_S = 600
 
+/** An armed watchdog resets its node a minute after the loss of quorum, which can come a poll after the last HA status. */
+const SELF_FENCE_OVER_MS = 120_000
+
+/**
+ * Returns the nodes that still run although no node has had quorum for a while. Their LRM holds no watchdog, and cannot
+ * take one until quorum is back.
+ */
+export function listUnfencedNodes({ ha, nodes, trusted }: ClusterModel): readonly string[] {
+  if (trusted || ha === undefined || ha.ageMs < SELF_FENCE_OVER_MS) return []
+  return nodes.flatMap(({ name, viewQuality }) => (viewQuality === 'no-quorum' ? name : []))
+}
+
 /** Returns the online nodes whose LRM may hold the watchdog. These nodes reset themselves if they lose quorum. */
 export function nodesHoldingWatchdog({ ha, nodes }: Pick<ClusterModel, 'ha' | 'nodes'>): readonly string[] {
   const { lrms = [], master } = ha?.value ?? {}

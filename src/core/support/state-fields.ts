@@ -609,7 +609,7 @@ const ROWS: { readonly [Name in keyof Collections]: Rule<Collections[Name][strin
     lastRunning: PLAN_GUEST,
     ha: {
       ...keep('quiet', 'disarmed', 'way', 'moving'),
-      ...keys('holding'),
+      ...keys('holding', 'unfenced'),
       failed: keys('sid', 'node'),
       ...text('why', 'busy'),
       services: HA_SERVICES,

@@ -79,6 +79,19 @@ it('an LRM holds no watchdog if its status is stale on an online node, or if its
   expect(haOf({ lrms: [holds('pve9')] }).holding).toEqual([])
 })
 
+it('a node counts as unfenced only once it has run for two minutes in a cluster without quorum', () => {
+  const listUnfenced = (haAgeS: number, specs: TestClusterSpec['specs']) => {
+    const model = buildClusterModel(buildClusterViews({ specs }), NOW)
+    const ha = buildClusterModel(buildClusterViews(), NOW).ha
+    return toPowerPlanCluster({ ...model, ha: ha && { ...ha, ageMs: haAgeS * 1_000 } }, (node) => node).ha.unfenced
+  }
+  const alone = { pve1: { noReply: true }, pve2: { sees: ['pve2'] }, pve3: { noReply: true } }
+  expect(listUnfenced(120, alone)).toEqual(['pve2'])
+  expect(listUnfenced(119, alone)).toEqual([])
+  expect(listUnfenced(600, { ...alone, pve2: { sees: ['pve2'], ageS: 600 } })).toEqual([])
+  expect(listUnfenced(600, { pve2: { sees: ['pve2'] } })).toEqual([])
+})
+
 it('Ceph’s flags are read from its health checks, regardless of who set them', () => {
   const ceph = (...checks: string[]) => {
     const view = { ceph: { at: NOW, value: { health: 'HEALTH_WARN' as const, checks } } }

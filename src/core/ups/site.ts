@@ -11,7 +11,7 @@ import { findMissingStorage } from '../cluster/storage-problems.ts'
 import type { CephStatus } from '../cluster/types.ts'
 import { withConfigs } from '../guests/start/lost-guests.ts'
 import { listRivals, listUnreadiness, measureFreeBytes } from '../guests/start/readiness.ts'
-import { nodesHoldingWatchdog } from '../node-watchdog/lrm.ts'
+import { listUnfencedNodes, nodesHoldingWatchdog } from '../node-watchdog/lrm.ts'
 import type {
   PowerPlanCluster,
   PowerPlanGuest,
@@ -178,6 +178,7 @@ function toPowerPlanHaState(model: ClusterModel, lacks: PowerPlanCluster['lacks'
   return {
     quiet: holding.length === 0 && ((disarmed && !isFrozen) || services.length === failed.length),
     holding,
+    unfenced: listUnfencedNodes(model),
     disarmed,
     way: missingPrivilege !== undefined ? 'none' : ha.armed === 'unknown' || isFrozen ? 'ignore' : 'disarm',
     why: missingPrivilege?.sentence,

@@ -205,8 +205,16 @@ function markHostPreparing(edit: OutageEditor, index: number, host: HostProgress
  * several minutes to release their watchdogs.
  */
 function recheckHaRelease(edit: OutageEditor): void {
-  const drainingHosts = edit.hosts().filter(({ step }) => step === 'stopping-guests')
-  for (const name of new Set(drainingHosts.map(({ cluster }) => cluster))) releaseHaWatchdogs(edit, name)
+  const hosts = edit.hosts().filter((host) => host.step === 'stopping-guests' || reliesOnIdleHa(edit, host))
+  for (const name of new Set(hosts.map(({ cluster }) => cluster))) releaseHaWatchdogs(edit, name)
+}
+
+/** HA that was idle only for lack of quorum has to be disarmed if quorum returns while a host stays up or has yet to go. */
+function reliesOnIdleHa(edit: OutageEditor, { cluster, step, staysUp }: HostProgress): boolean {
+  const mayGoLater = edit.outage.mainsBackAt === undefined && (staysUp || step === 'not-off')
+  if (step !== 'shutting-down' && !mayGoLater) return false
+  const { ha } = edit.cluster(cluster)
+  return (ha === 'free' || ha === 'armed') && (edit.getClusterState(cluster)?.ha.services.length ?? 0) > 0
 }
 
 /** Stops the guests that were marked for load shedding. Other guests are stopped when their node shuts down. */

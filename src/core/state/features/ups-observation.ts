@@ -173,6 +173,8 @@ export type PowerPlanHaState = {
   readonly quiet: boolean
   /** The nodes whose HA local resource manager (LRM) may still have its watchdog armed. */
   readonly holding?: readonly string[]
+  /** The nodes that have run without quorum for longer than an armed watchdog would have let them. */
+  readonly unfenced?: readonly string[]
   readonly disarmed?: boolean
   /**
    * The method that is available for disarming the nodes' HA watchdogs. If it is `none`, the `why` field gives the

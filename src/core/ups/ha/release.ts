@@ -39,6 +39,8 @@ export function releaseHaWatchdogs(editor: OutageEditor, name: string): HaReleas
   }
   const cluster = editor.cluster(name)
   if (cluster.ha === 'free' || cluster.ha === 'quiet') return 'quiet'
+  if (cluster.haMethod === undefined && isNoNodeLeftToFence(editor, clusterStatus))
+    return recordHaAlreadyIdle(editor, name)
   if (cluster.ha === 'refused') return 'refused'
   if (cluster.haSince === undefined || cluster.ha === 'rearmed' || cluster.ha === 'arming') {
     // Wait for any pending request to arm HA. Otherwise it could take effect after HA has been disarmed.
@@ -81,6 +83,15 @@ function isHaActiveAgain({ ha, haSince }: ClusterProgress, clusterStatus: PowerP
     !clusterStatus.ha.quiet &&
     haSince !== undefined &&
     elapsedMs(haSince, clusterStatus.at) > 0
+  )
+}
+
+/** Without quorum, HA cannot be disarmed. That is not needed if every node that responds has outlasted its watchdog. */
+function isNoNodeLeftToFence({ state }: OutageEditor, clusterStatus: PowerPlanCluster | undefined): boolean {
+  const unfenced = clusterStatus?.ha.unfenced ?? []
+  if (clusterStatus?.trusted !== false || unfenced.length === 0) return false
+  return clusterStatus.nodes.every(
+    ({ node, host = '' }) => unfenced.includes(node) || state.liveHosts[host]?.verdict === 'down',
   )
 }
 

@@ -35,6 +35,7 @@ const LATE_REPLY_MARGIN_MS = 5_000
 /** Starts the hosts in reverse order of their stages. They boot in parallel if their UPS can carry the load. */
 export function restartHosts(editor: OutageEditor): void {
   releaseHosts(editor)
+  leaveUnreachedToRecovery(editor)
   const stageIndexes = [...new Set(editor.hosts().map(({ stage }) => stage))].sort((a, b) => b - a)
   for (const stageIndex of stageIndexes) {
     const stageHosts = editor.hosts().filter(({ stage }) => stage === stageIndex)
@@ -44,6 +45,21 @@ export function restartHosts(editor: OutageEditor): void {
     const heldHosts = editor.hosts().filter(isHeldByPlan)
     const followers = heldHosts.filter(({ stage }) => stage < stageIndex)
     if (heldHosts.some((host) => host.stage === stageIndex && mustBootFirst(editor, host, followers))) return
+  }
+}
+
+/**
+ * Several hosts of a cluster that never took their shutdown command, and still draw power, may be running with a quorum
+ * of their own. Only the guards of recovery can rule that out.
+ */
+function leaveUnreachedToRecovery(editor: OutageEditor): void {
+  const isUnreached = ({ host, step, attempt }: HostProgress) =>
+    step === 'not-off' && attempt.taken !== true && findPresence(editor.state, host)?.power.shows === 'running'
+  const unreached = editor.hosts().filter(isUnreached)
+  for (const host of unreached) {
+    if (!unreached.some((other) => other !== host && other.cluster === host.cluster)) continue
+    editor.setHost(host.host, { step: 'starting', since: editor.now })
+    leaveToRecovery(editor, host, 'has neither shut down nor responded')
   }
 }
 
@@ -176,17 +192,17 @@ function continueHostStart(editor: OutageEditor, progress: HostProgress): void {
     msUntilTurn: (method) => msUntilHostMayStart(editor, progress, method),
     update: (patch) => editor.setHost(host.name, patch),
   })
-  if (result === 'hung') return leaveToRecovery(editor, progress)
+  if (result === 'hung') return leaveToRecovery(editor, progress, 'has not finished booting')
   const reason =
     progress.hostPlan.startBy.length === 0 ? 'no start method is configured' : 'all start methods have been tried'
   if (result === 'failed') reportFailedStart(editor, progress, reason)
 }
 
 /** The plan lacks the guards for cutting a host that draws power. It still starts the guests once the host is up. */
-function leaveToRecovery(editor: OutageEditor, host: HostProgress): void {
+function leaveToRecovery(editor: OutageEditor, host: HostProgress, finding: string): void {
   cancelStart(editor.draft, host.host)
   editor.setHost(host.host, { leftAlone: true, attempt: INITIAL_ATTEMPT })
-  const sentence = `${host.host} is drawing power, but has not finished booting. The normal recovery rules now apply to it.`
+  const sentence = `${host.host} is drawing power, but ${finding}. The normal recovery rules now apply to it.`
   editor.report('power-node-not-back', sentence, { host: host.host, severity: 'warning' })
   editor.draft.scheduleWakeIn(0)
 }

@@ -15,7 +15,6 @@ import { FIXED, openSite } from './known-failure.ts'
 
 /** The recommended installation: three nodes on one UPS, the watchdog in a container on pve1, and NUT's primary. */
 const RECOMMENDED: SiteSpec = { watchdog: 'guest', upses: 'one', timing: 'clock', primary: 'upsmon' }
-const ALL_NODES = expect.arrayContaining(['pve1', 'pve2', 'pve3'])
 
 describe('the return from a power failure', () => {
   deepTest(
@@ -68,24 +67,6 @@ describe('the return from a power failure', () => {
       expect(findRouter(site)?.running, FIXED).toBe(false)
     },
   )
-
-  deepTest('known failure: the site comes back although quorum was lost before HA could be disarmed', async () => {
-    const { diary, stillDown } = await playStory({
-      site: { ...RECOMMENDED, ha: 'yes', on: { watchdog: 'pve2' } },
-      // The hung nodes drain the battery. After 16 minutes it would be low, and the primary would restart the site.
-      episodes: [
-        [0, 'blackout', '', 14],
-        [1, 'hang', 'pve1'],
-        [1, 'hang', 'pve3'],
-      ],
-    })
-    const text = diary.join('\n')
-    expect(text).toMatch(/pve2 has lost quorum.*power-stage-begun/s)
-    // HA manages no guest on pve2, so that node keeps running without quorum.
-    expect(text).not.toContain('fences itself')
-    expect(text).not.toContain('has turned its load off')
-    expect(stillDown, FIXED).toEqual(ALL_NODES)
-  })
 
   test('known failure: the site comes back although a guest was locked and the primary is a guest', async () => {
     const spec: SiteSpec = { ...RECOMMENDED, nodes: '1', upsd: 'guest' }

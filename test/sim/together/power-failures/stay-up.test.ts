@@ -101,6 +101,36 @@ describe('if mains power returns before the battery is low', () => {
     expect(night.stillDown).toEqual([])
   })
 
+  describe('and two hung nodes have cost the quorum before HA could be disarmed', () => {
+    const spec: SiteSpec = { ha: 'yes', storage: 'nas', primary: 'upsmon', on: { watchdog: 'pve2' } }
+    const hangs: Episode[] = [
+      [1, 'hang', 'pve1'],
+      [1, 'hang', 'pve3'],
+    ]
+    const reset = (site: Site, host: string) => {
+      site.act({ kind: 'hold-power-button', host })
+      site.act({ kind: 'press-power-button', host })
+    }
+
+    test('the watchdog’s node stays up, and the plan does not cut the nodes that could have a quorum', async () => {
+      const night = await blackout(spec, 14, undefined, ...hangs)
+      expect(night.text).not.toContain('the machine of the watchdog stops')
+      expect(night.text).toMatch(/CRITICAL pve\d is down, and its recovery is blocked/)
+      expect(night.cuts).toEqual([])
+    })
+
+    deepTest.each([5.5, 9.2])(
+      'HA is disarmed if quorum returns on battery, after a reset in minute %s',
+      async (minute) => {
+        const resetBoth = atMinute(minute, (site) => ['pve1', 'pve3'].map((host) => reset(site, host)))
+        const night = await blackout(spec, 14, resetBoth, ...hangs)
+        expect(night.minuteOf('power-ha-quiet')).toBeLessThan(minute + 2)
+        expect(night.text).not.toContain('the machine of the watchdog stops')
+        expect(night.stillDown).toEqual([])
+      },
+    )
+  })
+
   deepTest('the guests of the watchdog’s node are started even if quorum returns hours later', async () => {
     const night = await blackout({ nodes: '2', firmware: 'stays off', wakeOnLan: 'forgotten' }, 17, withoutWakeOnLan, [
       90,
