@@ -19,6 +19,19 @@ const DATA_DIRECTORIES = {
 }
 
 /**
+ * Node takes longer to find and link a small file than to run it. What most commands need is therefore kept in a few
+ * chunks. Each has the modules that match and their static imports, except those that an earlier chunk has.
+ */
+const CHUNK_GROUPS = [
+  { name: 'zod', test: /\/node_modules\/zod\// },
+  { name: 'cli', test: /\/src\/cli\/run-cli\.ts$/ },
+  {
+    name: 'client',
+    test: /\/src\/(?:cli\/(?:client|names|text\/canvas|text\/table)|api\/(?:values|text\/format))\.ts$/,
+  },
+]
+
+/**
  * Finds additional entry points, such as workers, by searching the sources for `new URL('./NAME.ts', import.meta.url)`.
  */
 function findEntryPoints(): Readonly<Record<string, string>> {
@@ -63,10 +76,13 @@ function escapeNonAscii(code: string): string {
  * `import` evaluates every export of a module. For `node:http`, that would load a second, unneeded HTTP client.
  */
 function inlineBuiltinImports(code: string): string {
-  return code.replace(/^import (\w+|\{[^}]*\}) from "(node:[\w/]+)";$/gm, (_, names: string, module: string) => {
-    const bindings = names.replaceAll(' as ', ': ')
-    return `const ${bindings} = globalThis.process.getBuiltinModule("${module}");`
-  })
+  return code.replace(/^import ([^*"]+) from "(node:[\w/]+)";$/gm, (_, clause: string, module: string) =>
+    // A clause has a default import, named imports in braces, or both.
+    clause
+      .split(/, (?=\{)/)
+      .map((names) => `const ${names.replaceAll(' as ', ': ')} = globalThis.process.getBuiltinModule("${module}");`)
+      .join(' '),
+  )
 }
 
 /** Collects the licences of the bundled packages, which must be distributed with them. */
@@ -95,6 +111,7 @@ const { output } = await build({
     dir: outputDir,
     cleanDir: true,
     format: 'esm',
+    codeSplitting: { groups: CHUNK_GROUPS },
     // Minifying would save no memory, and error reports need the original names and lines.
     minify: false,
     comments: false,

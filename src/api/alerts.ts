@@ -5,6 +5,7 @@ import type { Route } from './route.ts'
 import {
   callerNameSchema,
   commentSchema,
+  countsByNameSchema,
   durationMsSchema,
   futureTimeSchema,
   isoTimestampSchema,
@@ -220,8 +221,6 @@ export const silenceResponse = alertChangeResponse.extend({
 
 export const endSilenceRequest = z.strictObject({ by: callerNameSchema })
 
-const countsByNameSchema = z.record(z.string(), z.int())
-
 export const notificationChannelSchema = z.object({
   name: z.string(),
   type: z.string(),
@@ -307,35 +306,6 @@ export const alertingReportSchema = z.object({
     .describe('the number of requests to each webhook since the process started, by result'),
 })
 export type AlertingReport = z.infer<typeof alertingReportSchema>
-
-/** A short version of the alerting report, which is included in the watchdog's health status. */
-export const alertingSummarySchema = z.object({
-  firing: countsByNameSchema.describe('the number of firing alerts, by severity'),
-  ignored: z.int().optional().describe('how many of the firing alerts are ignored, if any'),
-  inbox: z.int(),
-  queued: z.int().describe('the number of queued messages across all channels'),
-  dead: z.int().describe('the number of messages that could not be delivered'),
-  channels: z.int(),
-  failing: z.array(z.object({ channel: z.string(), since: pastTimeSchema })).describe('channels that are failing'),
-  away: z
-    .array(z.object({ channel: z.string(), server: z.string(), since: pastTimeSchema }))
-    .optional()
-    .describe('failing servers in channels that still have at least one working server'),
-  failingButtons: z
-    .array(z.object({ channel: z.string(), sentence: z.string() }))
-    .optional()
-    .describe('channels on which the presses of buttons cannot be read'),
-  drill: z
-    .object({ started: pastTimeSchema, ok: z.boolean() })
-    .optional()
-    .describe('the most recent notification drill (end-to-end delivery test)'),
-})
-export type AlertingSummary = z.infer<typeof alertingSummarySchema>
-
-export const selfCheckSchema = z.object({
-  healthy: z.boolean(),
-  reasons: z.array(z.string()).describe('why the watchdog is unhealthy'),
-})
 
 export const drillRequest = z.strictObject({
   channel: singleLineString(255).optional().describe('the channel to test; the default is all channels'),

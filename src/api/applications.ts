@@ -92,16 +92,6 @@ const firstScanSchema = z
   .object({ scannedGuests: z.int(), totalGuests: z.int().describe('0 until Proxmox has been read') })
   .describe('present until the first scan has ended, whose applications are watched at once')
 
-export const applicationCountsSchema = z.object({
-  watched: z.int(),
-  unanswered: z.int().optional().describe('the watched applications that have `isUnanswered`, if any'),
-  portOnly: z.int().optional().describe('the watched applications whose probe only opens a connection'),
-  redirectOrLoginOnly: z.int().optional().describe('the others that respond with a redirect or a login prompt, if any'),
-  down: z.int(),
-  unknown: z.int().describe('the watched applications that are not being probed now'),
-  unwatchedGuests: z.int().describe('the running guests in which no application is watched'),
-})
-
 const nameSchema = z.string().regex(APPLICATION_NAME.pattern, APPLICATION_NAME.message)
 
 const additionSchema = z

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import type { Route } from './route.ts'
 import { isoTimestampSchema } from './values.ts'
 
 export const eventSchema = z.object({
@@ -48,3 +49,12 @@ export const eventsQuery = z.strictObject(
 )
 
 export const streamQuery = eventsQuery.pick({ host: true, code: true, operation: true, after: true })
+
+export const EVENTS_ROUTE = {
+  method: 'GET',
+  path: '/api/v1/events',
+  on: 'both',
+  description: 'The event history.',
+  query: eventsQuery,
+  response: eventListSchema,
+} as const satisfies Route

@@ -13,6 +13,7 @@ import type { Route } from './route.ts'
 import { ROUTES } from './routes.ts'
 import { OPENID_CALLBACK_PATH, OPENID_START_PATH, SESSION_ROUTES, sessionSchema } from './session.ts'
 import {
+  alertingSummarySchema,
   guardRefusalSchema,
   healthSchema,
   hostStatusSchema,
@@ -59,7 +60,7 @@ const COMPONENT_SCHEMAS: Readonly<Record<string, z.ZodType>> = {
   GuestsBrief: clusters.guestSummarySchema,
   Guest: clusters.guestSchema,
   HistoryLine: clusters.historySeriesSchema,
-  AlertingBrief: alerts.alertingSummarySchema,
+  AlertingBrief: alertingSummarySchema,
   AuditFinding: auditFindingSchema,
   Problem: power.codedErrorSchema,
   Past: pastTimeSchema,

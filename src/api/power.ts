@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { RUN_KINDS } from '../core/state/features/updates.ts'
 import { DAY_MS } from '../core/time.ts'
+import type { Route } from './route.ts'
 import { callerNameSchema, durationMsSchema, futureTimeSchema, pastTimeSchema, singleLineString } from './values.ts'
 
 export const codedErrorSchema = z.object({ code: z.string(), sentence: z.string() })
@@ -165,3 +166,14 @@ export const orderResponse = z.object({
   operation: z.string().optional().describe('the ID of the power operation for this request, if one has started'),
   hasWarning: z.boolean().optional().describe('set if the request has succeeded, but `sentence` includes a warning'),
 })
+
+export const ORDERS_ROUTE = {
+  method: 'POST',
+  path: '/api/v1/orders',
+  on: 'socket',
+  description:
+    'Submits a command to switch power, pause, resume, start or end maintenance, clear a lockout, accept a replaced device, or postpone a power failure stage.',
+  body: orderRequestSchema,
+  response: orderResponse,
+  refusalStatus: 409,
+} as const satisfies Route

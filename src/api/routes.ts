@@ -6,15 +6,15 @@ import { AUDIT_ROUTES } from './audit.ts'
 import { BACKUP_ROUTES } from './backups.ts'
 import { CHECK_ROUTES } from './checks.ts'
 import { CLUSTER_ROUTES } from './cluster.ts'
-import { eventListSchema, eventSchema, eventsQuery, streamQuery } from './events.ts'
+import { EVENTS_ROUTE, eventSchema, streamQuery } from './events.ts'
 import { GUEST_ORDER_ROUTES } from './guest-orders.ts'
 import { GUEST_WATCHDOG_ROUTES } from './guest-watchdog.ts'
 import { PATCHING_ROUTES } from './patching.ts'
-import { orderRequestSchema, orderResponse, outletsResponse } from './power.ts'
+import { ORDERS_ROUTE, outletsResponse } from './power.ts'
 import { PROBLEM_ROUTES } from './problems.ts'
 import { REBOOT_ROUTES } from './reboots.ts'
 import type { Route } from './route.ts'
-import { healthSchema, hostReportSchema, statusResponse } from './status.ts'
+import { HEALTH_ROUTE, HOST_ROUTE, STATUS_ROUTE } from './status.ts'
 import { UPDATE_ROUTES } from './updates.ts'
 import { UPS_ROUTES } from './ups.ts'
 import { WHAT_IF_ROUTES } from './what-if.ts'
@@ -48,28 +48,9 @@ export const supportQuery = z.object({
 
 /** All routes of the API. The server, the command-line client and the OpenAPI document are derived from this table. */
 export const ROUTES = {
-  status: {
-    method: 'GET',
-    path: '/api/v1/status',
-    on: 'both',
-    description: 'The overall status of the watchdog, its hosts and its power devices.',
-    response: statusResponse,
-  },
-  host: {
-    method: 'GET',
-    path: '/api/v1/hosts/:host',
-    on: 'both',
-    description: 'Returns a host’s probe results, safety guards and next planned step.',
-    response: hostReportSchema,
-  },
-  events: {
-    method: 'GET',
-    path: '/api/v1/events',
-    on: 'both',
-    description: 'The event history.',
-    query: eventsQuery,
-    response: eventListSchema,
-  },
+  status: STATUS_ROUTE,
+  host: HOST_ROUTE,
+  events: EVENTS_ROUTE,
   outlets: {
     method: 'GET',
     path: '/api/v1/outlets',
@@ -77,14 +58,7 @@ export const ROUTES = {
     description: 'Power devices and outlets.',
     response: outletsResponse,
   },
-  health: {
-    method: 'GET',
-    path: '/api/v1/health',
-    on: 'both',
-    description:
-      'Returns the health of the watchdog itself. The HTTP status is always 200. See also /healthz and /readyz.',
-    response: healthSchema,
-  },
+  health: HEALTH_ROUTE,
   stream: {
     method: 'GET',
     path: '/api/v1/events/stream',
@@ -96,16 +70,7 @@ export const ROUTES = {
     response: eventSchema,
     stream: true,
   },
-  orders: {
-    method: 'POST',
-    path: '/api/v1/orders',
-    on: 'socket',
-    description:
-      'Submits a command to switch power, pause, resume, start or end maintenance, clear a lockout, accept a replaced device, or postpone a power failure stage.',
-    body: orderRequestSchema,
-    response: orderResponse,
-    refusalStatus: 409,
-  },
+  orders: ORDERS_ROUTE,
   reload: {
     method: 'POST',
     path: '/api/v1/reload',

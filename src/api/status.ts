@@ -1,14 +1,42 @@
 import { z } from 'zod'
 import { PRESENCE_STATES, RESPONSIBLE_PARTIES } from '../core/state/features/presence.ts'
-import { alertingSummarySchema, selfCheckSchema } from './alerts.ts'
-import { applicationCountsSchema } from './applications.ts'
 import { eventSchema } from './events.ts'
 import { instancePairSchema } from './pair.ts'
 import { deviceStatusSchema, outletSchema, powerOperationSchema, powerRequestSchema } from './power.ts'
 import { problemSchema } from './problems.ts'
 import { protectionSchema } from './protection.ts'
 import { riskSchema } from './risks.ts'
-import { futureTimeSchema, isoTimestampSchema, onlyNodeSchema, pastTimeSchema } from './values.ts'
+import type { Route } from './route.ts'
+import { countsByNameSchema, futureTimeSchema, isoTimestampSchema, onlyNodeSchema, pastTimeSchema } from './values.ts'
+
+/** A short version of the alerting report, which is included in the watchdog's health status. */
+export const alertingSummarySchema = z.object({
+  firing: countsByNameSchema.describe('the number of firing alerts, by severity'),
+  ignored: z.int().optional().describe('how many of the firing alerts are ignored, if any'),
+  inbox: z.int(),
+  queued: z.int().describe('the number of queued messages across all channels'),
+  dead: z.int().describe('the number of messages that could not be delivered'),
+  channels: z.int(),
+  failing: z.array(z.object({ channel: z.string(), since: pastTimeSchema })).describe('channels that are failing'),
+  away: z
+    .array(z.object({ channel: z.string(), server: z.string(), since: pastTimeSchema }))
+    .optional()
+    .describe('failing servers in channels that still have at least one working server'),
+  failingButtons: z
+    .array(z.object({ channel: z.string(), sentence: z.string() }))
+    .optional()
+    .describe('channels on which the presses of buttons cannot be read'),
+  drill: z
+    .object({ started: pastTimeSchema, ok: z.boolean() })
+    .optional()
+    .describe('the most recent notification drill (end-to-end delivery test)'),
+})
+export type AlertingSummary = z.infer<typeof alertingSummarySchema>
+
+const selfCheckSchema = z.object({
+  healthy: z.boolean(),
+  reasons: z.array(z.string()).describe('why the watchdog is unhealthy'),
+})
 
 export const healthSchema = z.object({
   live: z.boolean().describe('whether the probe loop is running and the state can be written'),
@@ -164,6 +192,16 @@ const summarySchema = z.object({
 })
 export type Summary = z.infer<typeof summarySchema>
 
+const applicationCountsSchema = z.object({
+  watched: z.int(),
+  unanswered: z.int().optional().describe('the watched applications that have `isUnanswered`, if any'),
+  portOnly: z.int().optional().describe('the watched applications whose probe only opens a connection'),
+  redirectOrLoginOnly: z.int().optional().describe('the others that respond with a redirect or a login prompt, if any'),
+  down: z.int(),
+  unknown: z.int().describe('the watched applications that are not being probed now'),
+  unwatchedGuests: z.int().describe('the running guests in which no application is watched'),
+})
+
 export const statusResponse = z.object({
   version: z.string(),
   at: isoTimestampSchema,
@@ -206,3 +244,28 @@ export const statusResponse = z.object({
 export type StatusResponse = z.infer<typeof statusResponse>
 /** The status before the site has been assessed. The headline and the summary are computed from it. */
 export type Status = Omit<StatusResponse, 'headline' | 'summary'>
+
+export const STATUS_ROUTE = {
+  method: 'GET',
+  path: '/api/v1/status',
+  on: 'both',
+  description: 'The overall status of the watchdog, its hosts and its power devices.',
+  response: statusResponse,
+} as const satisfies Route
+
+export const HOST_ROUTE = {
+  method: 'GET',
+  path: '/api/v1/hosts/:host',
+  on: 'both',
+  description: 'Returns a host’s probe results, safety guards and next planned step.',
+  response: hostReportSchema,
+} as const satisfies Route
+
+export const HEALTH_ROUTE = {
+  method: 'GET',
+  path: '/api/v1/health',
+  on: 'both',
+  description:
+    'Returns the health of the watchdog itself. The HTTP status is always 200. See also /healthz and /readyz.',
+  response: healthSchema,
+} as const satisfies Route

@@ -50,3 +50,5 @@ export const siteProblemSchema = z.object({
 export type SiteProblem = z.infer<typeof siteProblemSchema>
 
 export const onlyNodeSchema = z.string().optional().describe('the name of the Proxmox node, if the site has only one')
+
+export const countsByNameSchema = z.record(z.string(), z.int())

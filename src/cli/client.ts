@@ -3,8 +3,9 @@ import { request } from 'node:http'
 import { dirname, join, resolve } from 'node:path'
 import type { z } from 'zod'
 import { apiErrorSchema } from '../api/errors.ts'
+import { loadRoute } from '../api/load-route.ts'
 import type { Route } from '../api/route.ts'
-import { ROUTES, type RouteName } from '../api/routes.ts'
+import type { ROUTES, RouteName } from '../api/routes.ts'
 import { SOCKET_NAME } from '../api/socket-name.ts'
 import { DEFAULT_CONFIG_FILES, DEFAULT_STATE_DIRECTORY, locateConfigFile } from '../config/locate.ts'
 import { formatRootCommand } from '../core/format.ts'
@@ -52,7 +53,7 @@ export class Client {
   }
 
   async call<Name extends RouteName>(name: Name, options: CallOptions = {}): Promise<Reply<RouteResponse<Name>>> {
-    const route: Route = ROUTES[name]
+    const route = await loadRoute(name)
     const response = await this.#send(route.method, buildRequestPath(route.path, options), options)
     if (!response.ok) return response
     const { status, text } = response.value
@@ -65,7 +66,8 @@ export class Client {
   #parseReply(route: Route, status: number, body: unknown): Reply<unknown> {
     if (body === undefined) return unreadableReplyFailure(this.path, 'its response is not JSON')
     if (status >= 400 && status !== route.refusalStatus) return this.#failureFromResponse(status, body)
-    const parsed = route.response.safeParse(body)
+    // Zod would compile a parser for each object, which takes longer than the one response that it is used for.
+    const parsed = route.response.safeParse(body, { jitless: true })
     if (parsed.success) return { ok: true, value: parsed.data }
     const issue = parsed.error.issues[0]
     return unreadableReplyFailure(

@@ -1,7 +1,6 @@
 import { stripFinalPeriod } from '../../core/format.ts'
-import type { AlertingSummary } from '../alerts.ts'
 import type { Problem } from '../problems.ts'
-import type { Host, Status } from '../status.ts'
+import type { AlertingSummary, Host, Status } from '../status.ts'
 import { formatCount, formatDurationText, formatTimeUntil } from './format.ts'
 import { formatOutletName, formatOutletNotes } from './power.ts'
 

@@ -1,7 +1,6 @@
-import type { AlertingSummary } from '../../api/alerts.ts'
 import type { Problem } from '../../api/problems.ts'
 import type { RiskResponse } from '../../api/risks.ts'
-import type { Host, Status, StatusResponse } from '../../api/status.ts'
+import type { AlertingSummary, Host, Status, StatusResponse } from '../../api/status.ts'
 import { appendDeadline, formatDurationText } from '../../api/text/format.ts'
 import { describeInstances } from '../../api/text/pair.ts'
 import {

@@ -1,4 +1,3 @@
-import type { AlertingSummary } from '../../api/alerts.ts'
 import type { Cluster, ClusterStorage } from '../../api/cluster.ts'
 import {
   type AlertRow,
@@ -11,7 +10,7 @@ import {
   type Tone,
 } from '../../api/page.ts'
 import type { Outlet } from '../../api/power.ts'
-import type { Status } from '../../api/status.ts'
+import type { AlertingSummary, Status } from '../../api/status.ts'
 import {
   type Colorizer,
   describeCeph,

@@ -1,7 +1,6 @@
 import type {
   Alert,
   AlertingReport,
-  AlertingSummary,
   AlertReport,
   Delivery as DeliveryView,
   Drill,
@@ -10,6 +9,7 @@ import type {
   NotificationChannel,
   Silence as SilenceView,
 } from '../../api/alerts.ts'
+import type { AlertingSummary } from '../../api/status.ts'
 import { joinAlertText } from '../../core/alert-catalog/text.ts'
 import type { Delivery, Incident, Silence } from '../../core/alert-catalog/types.ts'
 import { describeIgnoreRule, findIgnorableSubject } from '../../core/alerts/routing/ignoring.ts'
