@@ -10,6 +10,7 @@ import { benchAlertOutbox } from './alert-outbox.ts'
 import { benchAlertStore } from './alert-store.ts'
 import { benchApplications } from './applications/compare.ts'
 import { benchClusterScrapes } from './cluster-scrapes.ts'
+import { benchCommands } from './commands.ts'
 import { benchDaemonMemory } from './daemon-memory.ts'
 import { benchTimeToFirstByte } from './first-byte.ts'
 import { createSubprocessBenchmark } from './growth/subprocess.ts'
@@ -29,6 +30,7 @@ const BENCHMARKS: Record<string, BenchModule> = {
   'daemon-memory': benchDaemonMemory,
   'first-byte': benchTimeToFirstByte,
   'overdue-on': benchOverduePowerOn,
+  commands: benchCommands,
   'growing-hosts': createSubprocessBenchmark('hosts'),
   'growing-clusters': createSubprocessBenchmark('clusters'),
   'growing-alerts': createSubprocessBenchmark('alerts'),
