@@ -23,7 +23,14 @@ function listRows(markdown = ''): string[][] {
 function findItems(sections: Map<string, string>, anchor: string, name: string): [string, string] {
   const findItem = (section = '') => {
     const items = section.match(/^- .+/gm) ?? []
-    return items.find((item) => item.split(/(?<=[`)]): /)[0]?.replaceAll(/ \(.+?\)/g, '').includes(name)) ?? ''
+    return (
+      items.find((item) =>
+        item
+          .split(/(?<=[`)]): /)[0]
+          ?.replaceAll(/ \(.+?\)/g, '')
+          .includes(name),
+      ) ?? ''
+    )
   }
   const item = findItem(sections.get(anchor))
   const [, target] = /: as for \[.+\]\(#(.+)\)/i.exec(item) ?? []
