@@ -5,13 +5,13 @@ import { generateDeviceTable } from './device-table.ts'
 import { generateDashboardFiles } from './grafana/files.ts'
 import { generateHoldsDoc } from './holds-page.ts'
 import { generatePrometheusRule } from './prometheus-rule.ts'
-import { condenseReferences } from './references/condense.ts'
 import { generateRunbook } from './runbook-facts.ts'
 
 /** Returns the content of every file that `npm run generate` writes, keyed by its path in the repository. */
 export function generateAllFiles(): Readonly<Record<string, string>> {
   return {
-    ...condenseReferences({ ...renderGeneratedFiles(), ...generatedDocuments() }),
+    ...renderGeneratedFiles(),
+    ...generatedDocuments(),
     ...generateDashboardFiles(),
     ...generateHoldsDoc(),
     ...generateRunbook(),
