@@ -128,8 +128,8 @@ describe.skipIf(noHost)('the listeners that start the repairs', () => {
     await addBridge('vmbr1')
     await node.must('ip link set vmbr1far down; until grep -q 0 /sys/class/net/vmbr1/carrier; do sleep 0.1; done')
     const pid = await awaitQuiet()
-    await node.must(`printf '${stanza('vmbr1', '198.51.100.2/24')}' >/root/lab; touch -d 2020-01-01 /root/lab
-      mv /root/lab /etc/network/interfaces.d/`)
+    await node.must(`printf '${stanza('vmbr1', '198.51.100.2/24')}' >/etc/network/lab; touch -d 2020-01-01 /etc/network/lab
+      mv /etc/network/lab /etc/network/interfaces.d/`)
     await nextListener('rescue', pid)
     await node.must('ip link set vmbr1far up')
     await expect.poll(() => addresses('vmbr1')).toBe('198.51.100.2/24')
