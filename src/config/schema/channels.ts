@@ -68,7 +68,7 @@ export function channelSchema(channels: Registries['channels']) {
     ...commonKeys(),
     type: z
       .literal(URL_CHANNEL_TYPE)
-      .describe('Configures the channel from a URL, whose scheme selects the notification service.'),
+      .describe('The notification service or protocol to use. With `url`, the scheme of a URL selects it.'),
     buttons: buttonsKey(),
     sends: sendsKey(),
     url: secret('token').describe(
