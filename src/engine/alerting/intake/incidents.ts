@@ -119,9 +119,8 @@ function sendReminder(tx: AlertTransaction, incident: Incident): void {
   const nextMs = nextReminderMs(incident, setup.policy.remindEveryMs, nowMs)
   rows.updateIncident({ ...rest, remindAtMs: nextMs })
   const name = incident.labels.alertname ?? ''
-  const check = CHECK_ALERTS.get(name)
-  const isReportedOnce = (check ?? findAlertDefinition(name))?.isReportedOnce
-  const isQuietNotice = check?.severity === 'info' && setup.policy.isRemindEverySet !== true
+  const isReportedOnce = findAlertDefinition(name)?.isReportedOnce
+  const isQuietNotice = CHECK_ALERTS.get(name)?.severity === 'info' && setup.policy.isRemindEverySet !== true
   if (setup.shouldRemind?.(incident) === false || isReportedOnce || isQuietNotice) return
   if (getRingMode(setup.policy).mayBeSilent && isAboutSleep(setup.site?.(), incident.labels)) return
   if (nextMs !== undefined && !isStillUndelivered(tx, incident))
