@@ -265,6 +265,7 @@ export class ClusterService {
           isNodeDead: (node, model) => isNodeDead(state(), model, node),
           findHang: (id) => findHang(state().alerts, `${cluster}/${id}`),
           findFreezeMs: (id) => findFreezeMs(state(), `${cluster}/${id}`),
+          findResetRequest: (id) => state().guestRecords[`${cluster}/${id}`]?.stopRequest,
           findOutages: (id) => state().guestRecords[`${cluster}/${id}`]?.outages,
           findSignsS: (id) => state().guestRecords[`${cluster}/${id}`]?.signs?.atS,
           countBoots: (id) => this.#guests.getMonitor(cluster)?.outages.countBoots(id) ?? 0,

@@ -32,7 +32,8 @@ const ONLY_WARNS: Excuse = { code: 'choice', sentence: 'You have chosen “Only 
  */
 export function isMissedForApplication(guest: GuestModel, standing: Standing, { evidence, now }: GuestFacts): boolean {
   const { condition, stop, stoppedMs = now.wallMs } = standing
-  if (condition !== 'stopped' || stop?.cause !== 'unknown' || shouldRun(guest) !== false) return false
+  const hasNoKnownCause = stop === undefined ? guest.isStoppedWithoutQuorum : stop.cause === 'unknown'
+  if (condition !== 'stopped' || !hasNoKnownCause || shouldRun(guest) !== false) return false
   if (evidence.guestRuns?.[guest.id]?.seenS === undefined) return false
   const { applications = [] } = evidence.applications?.describe(guest) ?? {}
   return applications

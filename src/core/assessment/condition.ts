@@ -7,6 +7,7 @@ import { getNodeTimes, isStatusFromLastBoot, toWallMs } from '../cluster/node-ti
 import { measurePausesS } from '../state/features/guests.ts'
 import { MINUTE_MS, skipStep } from '../time.ts'
 import type { BootWait, GuestAssessment, GuestCause, GuestFacts } from './types.ts'
+import { findStopWithoutQuorum } from './without-quorum.ts'
 
 // This file finds out what a guest itself is doing, and why.
 
@@ -27,7 +28,8 @@ export function findStanding(guest: GuestModel, facts: GuestFacts): Standing {
   const { stop, stoppedMs, startedMs = 0 } = evidence.guestRuns?.[guest.id] ?? {}
   const stopped = stop && { stop, ...explainStop(guest, stop, facts) }
   if (isStopped(guest, facts)) return { condition: 'stopped', stoppedMs, ...stopped }
-  if (hasStoppedWithoutQuorum(guest, facts)) return { condition: 'stopped', cause: 'unexplained' }
+  const withoutQuorum = findStopWithoutQuorum(guest, facts)
+  if (withoutQuorum !== undefined) return { condition: 'stopped', ...withoutQuorum }
   const wait = findWait(guest, facts)
   // Proxmox lists the guests of a dead node as running for a while, and again just after its boot.
   if (evidence.isNodeDead?.(guest.node, model)) return { condition: 'node-down', stoppedMs, wait, ...stopped }
@@ -52,14 +54,6 @@ function followRestartedHang(startedMs: number, { now }: GuestFacts): Standing {
 
 function isStopped(guest: GuestModel, facts: GuestFacts): boolean {
   return guest.running === false || isStranded(guest, facts) || isStartedOnlyForBackup(guest, facts)
-}
-
-/** The guest's record sees no stop without quorum, but it knows of the run in this boot, and of any task that has ended it. */
-function hasStoppedWithoutQuorum(guest: GuestModel, { model, evidence }: GuestFacts): boolean {
-  if (!guest.isStoppedWithoutQuorum) return false
-  const { seenS = 0, stoppedMs, task } = evidence.guestRuns?.[guest.id] ?? {}
-  const { bootedS = Infinity } = getNodeTimes(model, guest.node)
-  return stoppedMs === undefined && seenS > bootedS && (task === undefined || task.kind === 'start')
 }
 
 /**

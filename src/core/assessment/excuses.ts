@@ -87,9 +87,11 @@ function findNodeExcuse(guest: GuestModel, { stop }: Standing, facts: GuestFacts
   return sentence === undefined ? undefined : { code: 'node', sentence }
 }
 
-function explainBusyNode({ node, ha }: GuestModel, { model, boots }: GuestFacts): string | undefined {
+function explainBusyNode(guest: GuestModel, { model, boots }: GuestFacts): string | undefined {
+  const { node, ha, isStoppedWithoutQuorum } = guest
   if (model.nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)) return `${node} is in maintenance.`
-  if (boots[node]?.areGuestsDue === false) return `${node} is starting its guests.`
+  // A node without quorum starts nothing, and the record of its boot stands still.
+  if (boots[node]?.areGuestsDue === false && !isStoppedWithoutQuorum) return `${node} is starting its guests.`
   return ha !== undefined && TRANSITIONAL_HA_STATES.has(ha.state) ? `Its HA state is ${ha.state}.` : undefined
 }
 

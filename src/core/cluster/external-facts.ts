@@ -3,7 +3,7 @@ import type { PowerPlanImpact } from '../queries/plan-impact.ts'
 import type { LastReboots } from '../reboots/types.ts'
 import type { ApplicationReport, FirstScanProgress, RestartOutlook, SecureUrl } from '../state/features/applications.ts'
 import type { LossCause, RepairOutlook } from '../state/features/guest-repairs.ts'
-import type { GuestOutages, SignWait } from '../state/features/guests.ts'
+import type { GuestOutages, SignWait, StopRequest } from '../state/features/guests.ts'
 import type { State } from '../state/types.ts'
 import type { ClockStep, Instant } from '../time.ts'
 import type { GuestRun, GuestRuns } from './guest-runs.ts'
@@ -95,6 +95,8 @@ export type ExternalFacts = {
   readonly wasReportedHung?: (guestId: string, since: Instant) => boolean
   /** Reports whether a VM has stopped responding so recently that its hang cannot be reported yet. */
   readonly isHangSuspected?: (guestId: string) => boolean
+  /** Returns the watchdog's own request to stop a VM whose QEMU process has frozen. */
+  readonly findResetRequest?: (guestId: string) => StopRequest | undefined
   readonly findOutages?: (guestId: string) => GuestOutages | undefined
   /** Counts a guest's own boots within the last hour, as far as this process has seen them. */
   readonly countBoots?: (guestId: string) => number

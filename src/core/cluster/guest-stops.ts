@@ -182,7 +182,8 @@ function findCause(guest: GuestModel, history: GuestHistory, evidence: StopEvide
   if (feature !== undefined) return { cause: feature, atS: Math.max(lasting(feature).atS, task?.startS ?? 0) }
   if (hasMissedStart && bootedS !== undefined) return { cause: 'boot-start', atS: bootedS }
   if (stop?.cause === 'io-error' && mayHaveStoppedWithNode(history, evidence.model)) return stop
-  const reset = findResetStop(guest, history, evidence)
+  const request = evidence.state.guestRecords[`${evidence.model.cluster}/${guest.id}`]?.stopRequest
+  const reset = findResetStop(guest, history, request, evidence.tasks)
   if (reset !== undefined) return reset
   if (task !== undefined && task.kind !== 'start' && !isAccountedFor(task, stop)) {
     return task.kind === 'stop'

@@ -2,7 +2,7 @@ import type { StopRequest } from '../state/features/guests.ts'
 import { MINUTE_S } from '../time.ts'
 import { listStopTasks, type PowerTask } from './guest-tasks.ts'
 import type { GuestModel } from './model-types.ts'
-import type { GuestHistory, GuestStop, StopEvidence } from './stop-types.ts'
+import type { GuestHistory, GuestStop } from './stop-types.ts'
 import { getAuthId, isTaskSuccessful } from './tasks.ts'
 import type { Task } from './types.ts'
 
@@ -15,13 +15,13 @@ const TASK_DELAY_S = 2 * MINUTE_S
 export function findResetStop(
   guest: GuestModel,
   { node, task, stop }: GuestHistory,
-  { state, model, tasks }: StopEvidence,
+  request: StopRequest | undefined,
+  tasks: readonly Task[],
 ): GuestStop | undefined {
   if (task?.kind !== 'stop' || node !== guest.node) return undefined
   // A conclusion about this task outlasts its evidence, which can leave the list of tasks or the VM's record.
   const known = stop?.atS === task.startS ? stop : undefined
   if (known?.cause === 'person') return undefined
-  const request = state.guestRecords[`${model.cluster}/${guest.id}`]?.stopRequest
   if (request === undefined) return known?.cause === 'reset' ? known : undefined
   if (!matchesRequest(task, request)) return undefined
   const hasPersonStopped = listStopTasks(tasks, guest.vmid).some((each) => isPersonsStop(each, task, request))
