@@ -105,18 +105,22 @@ export async function countIdleMinute(prepare?: (site: Site) => void) {
 
 function countEvaluations({ watchdog: { replace } }: Site) {
   const counts = { clusterEvaluations: 0, problemEvaluations: 0 }
-  const evaluateChecks = replace(WatchedCluster.prototype, 'evaluateChecks', function (...args) {
+  const { evaluateChecks } = WatchedCluster.prototype
+  replace(WatchedCluster.prototype, 'evaluateChecks', function (this: WatchedCluster, ...args) {
     counts.clusterEvaluations += 1
     return evaluateChecks.apply(this, args)
   })
-  const inspect = replace(ProblemTracker.prototype, 'inspect', function (tx) {
+  const { inspect } = ProblemTracker.prototype
+  replace(ProblemTracker.prototype, 'inspect', function (this: ProblemTracker, tx) {
     // The tracker asks for the commit only if it has evaluated the problems.
     const { afterCommit } = tx
-    tx.afterCommit = (effect) => {
+    const countCommit: typeof afterCommit = (effect) => {
       counts.problemEvaluations += 1
-      afterCommit.call(tx, effect)
+      afterCommit(effect)
     }
-    return inspect.call(this, tx)
+    const result = inspect.call(this, Object.assign(tx, { afterCommit: countCommit }))
+    Object.assign(tx, { afterCommit })
+    return result
   })
   return counts
 }
