@@ -27,6 +27,7 @@ import {
   recheckShutdownDecision,
   type ShutdownDecisionStatus,
 } from './after-blackout.ts'
+import { isBackOnMains, mayHaveShutDownAnyHost, mustFinishOnMains } from './back-on-mains.ts'
 import { isOff, probeHostNow } from './presence.ts'
 import {
   explainNotStayingUp,
@@ -72,6 +73,7 @@ export function advanceHostShutdown(editor: OutageEditor, name: string): void {
  */
 function mayContinueShutdown(editor: OutageEditor, host: HostProgress): boolean {
   if (!isShutdownWarranted(editor, host) && isNeededForQuorum(editor, host)) return false
+  if (isBackOnMains(editor, host) && !mayHaveShutDownAnyHost(editor)) return false
   return editor.outage.stages[host.stage]?.committedAt !== undefined || isShutdownWarranted(editor, host)
 }
 
@@ -517,13 +519,15 @@ function recordShutdownOverdue(editor: OutageEditor, host: HostProgress, from: I
 
 /**
  * Sends the shutdown command to a host. After the host has accepted the command, it is resent only while the host is on
- * battery. This avoids shutting down a host that has since rebooted on mains power.
+ * battery. This avoids shutting down a host that has since rebooted on mains power. A host that is held back on mains
+ * is still watched until its deadline, because a command without a result may have arrived.
  */
 function sendShutdownCommand(editor: OutageEditor, host: HostProgress): void {
   const { attempt, hostPlan } = host
   const methods = hostPlan.shutdownBy
   if (methods.length === 0 || !mayRetry(editor.draft, attempt)) return
   if (getShutdownDecisionStatus(editor, host) !== 'applies' || mayBeBooting(editor, host)) return
+  if (isBackOnMains(editor, host) && !mustFinishOnMains(editor, host)) return
   const isRetry = attempt.taken === true || attempt.attempts > 0
   if (isRetry && !isShutdownWarranted(editor, host) && (attempt.taken === true || !isSameBoot(host, editor.now))) return
   const by = methods[Math.floor(attempt.attempts / ATTEMPTS_PER_METHOD) % methods.length] ?? 'api'

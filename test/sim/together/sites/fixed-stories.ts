@@ -1384,6 +1384,14 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [21.57, 'qemu hangs', 'photos'],
     ],
   },
+  'a shutdown that never reached the node of the watchdog is not sent once mains is back': {
+    broke: 'not restored',
+    site: { watchdog: 'guest', upses: 'one', timing: 'clock', primary: 'upsmon', ha: 'yes', on: { watchdog: 'pve2' } },
+    episodes: [
+      [0, 'blackout', '', 14],
+      [1, 'network fails', '', 15],
+    ],
+  },
   'the all-clear of several applications says that their guest is stopped': {
     broke: 'called well',
     site: {
