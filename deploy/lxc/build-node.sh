@@ -13,6 +13,7 @@ cd "$(dirname "$0")/../node"
 install -D -m 755 $name "$root/usr/sbin/$name"
 install -D -m 644 -t "$root/usr/lib/$name" lib/*
 (cd systemd && find . -type f -exec install -D -m 644 {} "$root/usr/lib/systemd/system/{}" \;)
+install -D -m 644 -t "$root/etc/apt/apt.conf.d" apt/*
 install -D -m 644 -t "$root/usr/share/doc/$name" debian/copyright
 
 install -D -m 755 -t "$root/DEBIAN" debian/postinst debian/prerm debian/postrm

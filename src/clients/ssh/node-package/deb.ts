@@ -25,6 +25,8 @@ function listPackageFiles(): PackageFile[] {
     { path: `/usr/sbin/${NODE_PACKAGE_NAME}`, text: readNodeFile(NODE_PACKAGE_NAME) },
     ...listDirectory('lib', `/usr/lib/${NODE_PACKAGE_NAME}`),
     ...listDirectory('systemd', '/usr/lib/systemd/system'),
+    // The hook is not a conffile, so that it also goes if the package is removed without a purge.
+    ...listDirectory('apt', '/etc/apt/apt.conf.d'),
     { path: `/usr/share/doc/${NODE_PACKAGE_NAME}/copyright`, text: readNodeFile('debian/copyright') },
   ]
 }

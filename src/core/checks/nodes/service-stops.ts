@@ -36,11 +36,12 @@ export const serviceStopsReading: JournalReading<ServiceStops> = {
 
 /**
  * When systemd last reloaded itself or one of the daemons, in milliseconds on the watchdog's wall clock. apt logs nothing
- * to the journal, but the packages ask for both (debian/postinst in pve-manager).
+ * to the journal, but the packages ask for both (debian/postinst in pve-manager). The time before the first reload is
+ * covered by the line of the node package's hook (deploy/node/apt/), which counts as one.
  */
 export const lastReloadReading: JournalReading<number> = {
   name: 'last-reload',
-  linePattern: new RegExp(`systemd\\[1\\]: Reloading(?:\\.| ${UNIT})`),
+  linePattern: new RegExp(`systemd\\[1\\]: Reloading(?:\\.| ${UNIT})| proxmox-watchdog-apt(?:\\[\\d+\\])?: `),
   isStored: true,
   update: (_before, _line, { now }) => now.wallMs,
 }

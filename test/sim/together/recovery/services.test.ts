@@ -32,8 +32,8 @@ async function open(spec: SiteSpec, edit = undefined) {
     wait,
     posts,
     act: (how, service) => expect(site.act({ kind: `service-${how}`, host: 'pve1', service })).toBe(true),
-    log: (message) =>
-      site.atThisMoment(() => appendJournal(site.world, site.cluster, site.cluster.nodes[0], 'systemd', message)),
+    log: (message, identifier = 'systemd') =>
+      site.atThisMoment(() => appendJournal(site.world, site.cluster, site.cluster.nodes[0], identifier, message)),
     text: () =>
       posts()
         .map(({ text }) => text)
@@ -333,6 +333,16 @@ describe('starting a failed service', () => {
       expect(night.countStarts()).toBe(1)
     },
   )
+
+  test('a service that fails while apt is unpacking its first packages is started only afterwards', async () => {
+    const night = await open(LONE)
+    night.log('apt is about to run dpkg', 'proxmox-watchdog-apt')
+    night.act('stop', 'pvestatd')
+    await night.wait(4)
+    expect([night.alert('pvestatd'), night.countStarts()]).toEqual(['firing', 0])
+    await night.wait(3)
+    expect(night.countStarts()).toBe(1)
+  })
 
   deepTest('a service that fails after an earlier clean stop is started', async () => {
     const night = await open(LONE)
