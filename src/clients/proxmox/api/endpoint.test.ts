@@ -110,16 +110,19 @@ describe('a call', () => {
     expect(server.connections).toBe(2)
   })
 
-  test('a write uses its own connection and is never sent twice', async () => {
-    const server = await serving(({ method }) => (method === 'POST' ? { disconnect: true } : { data: [] }))
-    const endpoint = endpointAt(server.url)
-    await endpoint.call(STATUS, FOR)
-    const write = { method: 'POST', path: '/cluster/ha/status/arm-ha' } as const
-    const outcome = await endpoint.call(write, { section: 'action' })
-    expect(outcome).toMatchObject({ ok: false, code: 'unreachable', mayHaveArrived: true })
-    expect(server.getRequestsForPath('/cluster/ha/status/arm-ha')).toHaveLength(1)
-    expect(server.connections).toBe(2)
-  })
+  test.each(['/cluster/ha/status/arm-ha', '/nodes/pve1/qemu/100/agent/exec'])(
+    'a write to %s uses its own connection and is never sent twice',
+    async (path) => {
+      const server = await serving(({ method }) => (method === 'POST' ? { disconnect: true } : { data: [] }))
+      const endpoint = endpointAt(server.url)
+      await endpoint.call(STATUS, FOR)
+      const write = { method: 'POST', path } as const
+      const outcome = await endpoint.call(write, { section: 'action' })
+      expect(outcome).toMatchObject({ ok: false, code: 'unreachable', mayHaveArrived: true })
+      expect(server.getRequestsForPath(path)).toHaveLength(1)
+      expect(server.connections).toBe(2)
+    },
+  )
 
   test('a call percent-encodes cursors and UPIDs', async () => {
     const server = await serving(() => ({ data: [] }))
