@@ -14,6 +14,7 @@ import { ScriptedWatch } from '../../../test/support/engine/cluster/scripted-wat
 import { FakeBreadcrumbs, FakeDevice, FakeJournal, FakeProber, POLICY } from '../../../test/support/engine/fakes.ts'
 import { ManualClock } from '../../../test/support/engine/manual-clock.ts'
 import { createTestRunner } from '../../../test/support/engine/runner.ts'
+import { failure } from '../../core/result.ts'
 import { EMPTY_SNAPSHOT, getClusterFeeds, initialState } from '../../core/state/initial.ts'
 import type { Event, Input, Snapshot } from '../../core/state/types.ts'
 import { DeviceQueues } from '../device-queues.ts'
@@ -404,6 +405,14 @@ describe('when the checks run', () => {
     monitor.processJournalLines('home', 'pve1', ['Nov 20 18:47:28 pve1 kernel: anything'])
     await clock.advance(10_000)
     expect(seconds).toEqual([0, 11, 31])
+  })
+
+  it('a failed reading of a Backup Server causes a run', async () => {
+    const { clock, monitor, seconds } = timeChecks()
+    const get = async () => failure('unreachable', 'It cannot be reached.')
+    await monitor.setBackupServers([{ name: 'pbs', mayBeOff: false, get, grantCommand: () => '' }])
+    await clock.advance(10_000)
+    expect(seconds).toEqual([0, 6])
   })
 
   it.each([
