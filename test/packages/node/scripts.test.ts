@@ -18,6 +18,16 @@ test('shellcheck finds nothing in any script of the package for nodes', ({ skip 
   expect(spawnSync(shellcheck.path, args, { cwd, encoding: 'utf8' })).toMatchObject({ stdout: '', status: 0 })
 })
 
+test.each([
+  'e1000e 0000:00:1f.6 eno1: Detected Hardware Unit Hang:',
+  'igc 0000:03:00.0 eno1: Detected Tx Unit Hang',
+  'r8169 0000:02:00.0 eno1: NETDEV WATCHDOG: CPU: 1: transmit queue 0 timed out 5312 ms',
+  'NETDEV WATCHDOG: eno1 (r8169): transmit queue 0 timed out',
+])('the listener for cards stops waiting at “%s”', (line) => {
+  const [, pattern = '^$'] = /wait_while true '(.+)'/.exec(readNodeFile('lib/listen.bash')) ?? []
+  expect(spawnSync('grep', ['-qE', pattern], { input: line }).status).toBe(0)
+})
+
 describe('the kernel of the next boot', () => {
   const [NEW, MIDDLE, OLD] = ['6.14.8-2-pve', '6.8.12-10-pve', '6.8.12-9-pve'] as const
   const entry = (tab: string, title: string, id: string, kernel: string) =>
