@@ -80,7 +80,10 @@ export interface ClusterWatch {
   endpoints(): readonly EndpointState[]
   /** Polls the given sections of the cluster state immediately, for example after an action or to serve a request. */
   refresh(sections: readonly Section[]): Promise<void>
-  /** Shortens a delay so that it ends with a poll of `node`, if one comes by then. A request then shares its connection. */
+  /**
+   * Shortens a delay so that it ends with a poll of `node`, whose connection a request then shares. A delay that is no
+   * multiple of the poll interval is kept, because its requests would become more frequent.
+   */
   alignDelayMs?(node: string, delayMs: number): number
 
   /** Sends the additional API requests that the health checks need. */

@@ -95,9 +95,9 @@ describe('three nodes', () => {
     await settled(each)
     await each.clock.advance(1_000)
     const alignAll = (delayMs: number) => NODES.map((node) => each.watch.alignDelayMs(node, delayMs))
-    expect(alignAll(POLL_MS)).toEqual([14_000, 9_000, 4_000])
-    expect(alignAll(2 * POLL_MS)).toEqual([29_000, 24_000, 19_000])
-    expect(alignAll(5_000)).toEqual([5_000, 5_000, 4_000])
+    expect(alignAll(POLL_MS)).toEqual([13_700, 8_800, 3_900])
+    expect(alignAll(2 * POLL_MS)).toEqual([28_400, 23_500, 18_600])
+    expect(alignAll(5_000)).toEqual([5_000, 5_000, 5_000])
     expect(each.watch.alignDelayMs('pve4', POLL_MS)).toBe(POLL_MS)
   })
 

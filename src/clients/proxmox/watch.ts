@@ -114,7 +114,7 @@ class PollingClusterWatch implements WritableCluster {
         clock,
         random,
         pollMs: settings.pollMs,
-        leadMs: Math.floor((settings.pollMs * index) / settings.endpoints.length),
+        lead: index / settings.endpoints.length,
         logs,
         guests,
         getPollScope: (poller) => this.#getPollingScope(poller),
@@ -199,7 +199,8 @@ class PollingClusterWatch implements WritableCluster {
   alignDelayMs(node: string, delayMs: number): number {
     const poller = this.#currentRoles().activePollersByNode.get(node)
     const nowMs = this.#clock.now().monoMs
-    return poller === undefined ? delayMs : findDueMs(poller.grid, nowMs, delayMs) - nowMs
+    if (poller === undefined || delayMs % this.pollMs !== 0) return delayMs
+    return findDueMs(poller.grid, nowMs, delayMs) - nowMs
   }
 
   journal(node: string, query: JournalQuery, signal?: AbortSignal) {

@@ -71,7 +71,7 @@ describe('a responding node', () => {
     const { clock, poller, calls, endpoint } = polling(pveNodeScript('pve1'))
     await clock.advance(3_600_000)
     const paths = ['/cluster/status', '/cluster/tasks', '/cluster/config/nodes', '/cluster/backup']
-    expect(paths.map(calls)).toEqual([241, 121, 61, 12])
+    expect(paths.map(calls)).toEqual([245, 123, 62, 13])
     expect(calls('/nodes/pve1/apt/update')).toBeLessThanOrEqual(7)
     expect(calls('/cluster/ceph/status')).toBeLessThanOrEqual(7)
     expect(calls('/nodes/pve1/journal')).toBe(1)

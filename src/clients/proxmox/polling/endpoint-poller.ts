@@ -14,6 +14,7 @@ import type { Clock } from '../../../ports/clock.ts'
 import type { Endpoint } from '../api/endpoint.ts'
 import { DECIDING_SECTIONS, isLoneNode, readSparingly, SPARED_SECTIONS } from './lone-node.ts'
 import {
+  createPollGrid,
   findDueMs,
   getSectionLane,
   initialDelayMs,
@@ -50,8 +51,8 @@ export type PollerDeps = {
   /** Returns a random number from 0 to 1. */
   readonly random: () => number
   readonly pollMs: number
-  /** How much earlier than usual the second poll comes, so that the endpoints of a cluster take turns. */
-  readonly leadMs?: number
+  /** The part of a tick by which the second poll comes early, so that the endpoints of a cluster take turns. */
+  readonly lead?: number
   /** The task log cache, which all endpoints of the cluster share. It can be omitted if there is only one endpoint. */
   readonly logs?: TaskLogCache
   /** The most recently listed guests, keyed by ID. All endpoints of the cluster share this map. */
@@ -100,7 +101,7 @@ export class EndpointPoller {
     this.#sleeps = new InterruptibleSleeps(deps.clock)
     this.#reachedAt = deps.clock.now()
     const nowMs = deps.clock.now().monoMs
-    this.grid = { firstMs: nowMs - (deps.leadMs ?? 0), pollMs: deps.pollMs }
+    this.grid = createPollGrid(nowMs, deps.pollMs, deps.lead)
     const tasks = createSectionReaders(deps.random, deps.logs ?? new TaskLogCache(), deps.guests ?? new Map()).map(
       (reader): PollTask => ({
         reader,

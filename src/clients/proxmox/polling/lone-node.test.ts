@@ -8,7 +8,8 @@ import { EndpointPoller } from './endpoint-poller.ts'
 import { SPARED_SECTIONS } from './lone-node.ts'
 
 const POLL_MS = 15_000
-const SERVICES_MS = 300_000
+/** Twenty ticks. */
+const SERVICES_MS = 294_000
 const STATUS = '/cluster/status'
 const RESOURCES = '/cluster/resources'
 const HA = '/cluster/ha/status/current'

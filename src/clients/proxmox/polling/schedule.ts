@@ -12,20 +12,27 @@ const SLOW_RETRY_CODES: ReadonlySet<ApiFailure> = new Set(['forbidden', 'not-sup
 const MAX_RETRY_DELAY_POLLS = 4
 const STAGGER_MS = 60_000
 
-/** A timer can end slightly early. A time this close to a tick, as a fraction of the poll interval, counts as that tick. */
-const TICK_TOLERANCE = 0.01
+/**
+ * A tick is slightly shorter than the poll interval. Waits are mostly multiples of that interval, and an alert would
+ * otherwise fire at the very moment of the poll that could clear it.
+ */
+const TICK_RATIO = 0.98
 
 /**
- * The times at which an endpoint is polled: `firstMs` on the monotonic clock, and every `pollMs` before and after it.
+ * The times at which an endpoint is polled: `firstMs` on the monotonic clock, and every `tickMs` before and after it.
  * Requests that are sent at one tick share a connection and an evaluation.
  */
-export type PollGrid = { readonly firstMs: number; readonly pollMs: number }
+export type PollGrid = { readonly firstMs: number; readonly tickMs: number }
 
-/** Returns the last tick within `delayMs` after `fromMs`, or the end of that delay if it has none. */
-export function findDueMs({ firstMs, pollMs }: PollGrid, fromMs: number, delayMs: number): number {
-  const countTicks = (ms: number) => Math.floor((ms - firstMs) / pollMs + TICK_TOLERANCE)
-  const lastTick = countTicks(fromMs + delayMs)
-  return lastTick > countTicks(fromMs) ? firstMs + lastTick * pollMs : fromMs + delayMs
+/** `lead` is the part of a tick, from 0 to 1, by which the second poll comes early. */
+export function createPollGrid(nowMs: number, pollMs: number, lead = 0): PollGrid {
+  const tickMs = Math.floor(pollMs * TICK_RATIO)
+  return { firstMs: nowMs - Math.floor(lead * tickMs), tickMs }
+}
+
+/** Returns the last tick within `delayMs` after `fromMs`. The delay must not be shorter than a tick. */
+export function findDueMs({ firstMs, tickMs }: PollGrid, fromMs: number, delayMs: number): number {
+  return firstMs + Math.floor((fromMs + delayMs - firstMs) / tickMs) * tickMs
 }
 
 export function getSectionLane(section: Section): PollLane {
