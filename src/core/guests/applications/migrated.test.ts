@@ -17,9 +17,9 @@ const check = (port: number) => web(port, { origin: 'configured', choice: 'ring'
 const PIHOLE = { id: 'lxc/111', name: 'pihole', tags: [] }
 const BEHIND_ROUTER = '198.51.100.30'
 
-function finish(record, policy, { tags = [], services = [] } = {}) {
+function finish(record, policy, { name = 'dns', tags = [], services = [] } = {}) {
   const state = { dependencies: { site: { subnets: ['192.0.2.50/24'], services } } }
-  return finishRecord({ guest: { ...PIHOLE, tags }, record, policy, observations: {} }, 'main', state)
+  return finishRecord({ guest: { ...PIHOLE, name, tags }, record, policy, observations: {} }, 'main', state)
 }
 
 function migrate({
@@ -87,6 +87,7 @@ test.each([
     'is in the subnet of the machine of the watchdog’s pod',
     { services: [{ kind: 'watchdog', addresses: ['198.51.100.9'], providers: [] }] },
   ],
+  ['is in a guest that is named after Pi-hole', { name: 'pihole' }],
   ['is tagged as the name server', { tags: ['provides-name-server'] }],
   [
     'is the watchdog’s name server',
