@@ -39,6 +39,12 @@ function killForMemory({ site, act }: Scene, cgroup: string): void {
   act('guest-stop', { guest })
 }
 
+/** The journal shows a kill before the slow polls of these sites show the stop, so there are two posts. */
+async function readKill({ read }: Scene, name: string): Promise<void> {
+  await read(name)
+  await read(name)
+}
+
 /** Changes the first disk of the ZFS pool, which the lab can only do together with other faults of that disk. */
 function changePoolMember(site: Site, fields: string): void {
   const callText = site.watchdog.replace(Endpoint.prototype, 'callText', async function (...request) {
@@ -162,15 +168,15 @@ export const STORIES: readonly Script[] = [
     skip()
     await read('A VM has not started at boot')
   }),
-  withGuest({}, async ({ act, read }) => {
-    act('guest-oom', { guest })
-    await read('The node has run out of memory')
+  withGuest({}, async (scene) => {
+    scene.act('guest-oom', { guest })
+    await readKill(scene, 'The node has run out of memory')
   }),
   withGuest(
     {},
     async (scene) => {
       killForMemory(scene, '/lxc/103')
-      await scene.read('A container has reached its memory limit')
+      await readKill(scene, 'A container has reached its memory limit')
     },
     AS_CONTAINER,
   ),
@@ -178,7 +184,7 @@ export const STORIES: readonly Script[] = [
     {},
     async (scene) => {
       killForMemory(scene, '/lxc')
-      await scene.read('A cgroup has reached its memory limit')
+      await readKill(scene, 'A cgroup has reached its memory limit')
     },
     AS_CONTAINER,
   ),
