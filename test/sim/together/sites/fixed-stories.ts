@@ -79,8 +79,8 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
     broke: 'started against its owner',
     site: { nodes: '2', qdevice: 'outside', outlets: 'unmetered' },
     episodes: [
-      [0.1, 'update'],
-      [2.98, 'shutdown', 'pve1'],
+      [0.14, 'update'],
+      [2.99, 'shutdown', 'pve1'],
     ],
   },
   'the owner is told of a damaged database while the name server is down': {
