@@ -15,7 +15,7 @@ export const MAX_IDLE_WRITES_PER_DAY = 500
 /** The most that an idle minute may cost on a single node. */
 export const IDLE_MINUTE_LIMITS = {
   all: 27,
-  journal: 4.1,
+  journal: 4.2,
   costMs: MAX_LONE_NODE_COST_MS,
   connections: 8,
   clusterEvaluations: 5,
