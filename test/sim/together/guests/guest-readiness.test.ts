@@ -619,7 +619,8 @@ describe('rivals', () => {
       if (moment === 'after') night.act('guest-oom', { guest: 'wiki' })
       night.guest('wiki').devices = withAddress(78)
       if (moment === 'before') night.act('guest-reboot', { guest: 'wiki' })
-      await night.wait(35)
+      // If no poll sees the reboot, the configuration is read again within an hour.
+      await night.wait(60)
       // Only the stored record shows the address of a guest whose node boots late.
       if (moment === 'before') {
         night.act('set-boot-time', { host: night.guest('wiki').node, bootMs: 9 * MINUTE })

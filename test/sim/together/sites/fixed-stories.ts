@@ -746,7 +746,7 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
       [0.375, 'packet loss', '', 15],
       [2.762, 'hang', 'pve2'],
       [3.189, 'restart'],
-      [9.191, 'flapping', '', 25],
+      [9.25, 'flapping', '', 25],
     ],
   },
   'a short silence is not said to have ended with the power cycle of an earlier hang': {
