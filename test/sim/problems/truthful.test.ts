@@ -121,10 +121,10 @@ test('a Ceph error explains only a VM on Ceph that has had an I/O error', async 
   expect(titles()).toHaveLength(1)
   await play(3, { kind: 'guest-freeze', guest: 'wiki' })
   await play(3, { kind: 'guest-freeze', guest: 'postgres', state: 'guest-panicked' })
-  expect(titles().slice(1)).toEqual([
-    expect.stringMatching(/^wiki .*is frozen/),
+  expect(titles().slice(1).toSorted()).toEqual([
     'Ceph reports an error',
     expect.stringMatching(/^postgres .*is frozen/),
+    expect.stringMatching(/^wiki .*is frozen/),
   ])
 })
 

@@ -55,3 +55,17 @@ export function acceptSelfCut({ surroundings }: Site): void {
     return { ...configuration, recovery: { ...configuration.recovery, acceptSelfCut: true } }
   }
 }
+
+/** Lets time pass until a node's journal has just been read. A shutdown that begins then is over before the next read. */
+export async function awaitJournalRead(site: Site, node: string): Promise<void> {
+  Object.assign(site.world.hosts.find(({ name }) => name === node) ?? {}, { shutdownDurationMs: 14_000 })
+  const { api } = site
+  const { serve } = api
+  let isRead = false
+  api.serve = (host, request, ...rest) => {
+    isRead ||= request.url?.includes(`/nodes/${node}/journal`) === true
+    return serve.call(api, host, request, ...rest)
+  }
+  while (!isRead) await site.pass(100)
+  api.serve = serve
+}

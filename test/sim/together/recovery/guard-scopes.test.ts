@@ -9,6 +9,7 @@ import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { BY } from '../episodes.ts'
 import type { Home } from '../layout.ts'
+import { awaitJournalRead } from '../request-counts.ts'
 import { MINUTE_MS, Site } from '../site.ts'
 import { buildLayout } from '../sites/build.ts'
 import { connectChannels, replaceMachine } from '../sites/outside.ts'
@@ -184,7 +185,8 @@ describe('the last running node', () => {
   })
 
   test('is held if a node without a meter was only seen to leave, which may have been a reboot', async () => {
-    const { act, outcome } = await watch(UNMETERED)
+    const { site, act, outcome } = await watch(UNMETERED)
+    await awaitJournalRead(site, 'pve2')
     await act({ kind: 'shutdown', host: 'pve2' }, 5)
     await act(hang('pve1'))
     expect(await outcome('pve1')).toBe('peers-unknown')

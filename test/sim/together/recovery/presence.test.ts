@@ -8,6 +8,7 @@ import { deepTest } from '../../../support/sampling.ts'
 import { Audience } from '../../problems/audience.ts'
 import { MINUTE, SECOND } from '../../setup.ts'
 import { macOf } from '../layout.ts'
+import { awaitJournalRead } from '../request-counts.ts'
 import { Site } from '../site.ts'
 import { buildLayout } from '../sites/build.ts'
 import { connectChannels, replaceMachine } from '../sites/outside.ts'
@@ -30,6 +31,7 @@ async function watch(spec: SiteSpec = {}, watts?: HostWatts) {
   connectChannels(site, audience)
   const wait = (minutes: number, isOver?: () => boolean) => site.pass(minutes * MINUTE, isOver)
   await wait(3)
+  await awaitJournalRead(site, site.cluster.nodes.at(-1).name)
   const fromMs = site.time.nowMs
   return {
     site,
