@@ -17,6 +17,8 @@ describe('a restart of the watchdog while HA is about to reset a node', () => {
     const { site, wait, findAlert } = night
     const isWarning = () => findAlert('PveFenceCountdown')?.state === 'firing'
     const hasEnded = () => site.watchdog.daemon !== undefined && !isWarning()
+    // The warning is then read early in the countdown, which leaves time to regain the lock.
+    await site.pass(8_000)
     site.act({ kind: 'partition', host: 'pve3' })
     expect(await wait(1, isWarning)).toBe(true)
     site.watchdog.kill(5_000)
