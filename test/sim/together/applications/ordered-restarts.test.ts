@@ -195,7 +195,7 @@ test('an order is refused in a power failure, if it cannot be recorded, and once
   // The runner would refuse too, but only after the restart had been recorded.
   expect(daemon().state().guestApplications['main/qemu/103'].restarts).toEqual([])
   act('mains-on')
-  await wait(3)
+  await wait(4)
   site.watchdog.isDiskFull = true
   site.sockets.replace(Writer.prototype, 'checkWritable', () => failure('full', 'The disk is full.'))
   expect((await order()).code).toBe('store-unavailable')

@@ -22,10 +22,13 @@ const NIGHTS_WITH_A_LONG_POST = ['first-node-hangs ha-nas', 'site-shutdown three
 test.each([
   ['post', MAX_RING_WORDS, POSTS, NIGHTS_WITH_A_LONG_POST],
   ['closing post', 50, CLOSING_POSTS, []],
-])('no %s of an ordinary night has more than %i words with its title, but for known failures', (_, limit, posts, known) => {
-  expect(posts.length).toBeGreaterThan(10)
-  expect(posts.filter(({ text }) => text.split(/\s+/).length > limit).map(({ night }) => night)).toEqual(known)
-})
+])(
+  'no %s of an ordinary night has more than %i words with its title, but for known failures',
+  (_, limit, posts, known) => {
+    expect(posts.length).toBeGreaterThan(10)
+    expect(posts.filter(({ text }) => text.split(/\s+/).length > limit).map(({ night }) => night)).toEqual(known)
+  },
+)
 
 test('no post lists more than five guests in a row', () => {
   expect(POSTS.filter(({ text }) => /(?:\S+ \(\d+\)(?:, | and )){5}\S+ \(\d+\)/.test(text))).toEqual([])
