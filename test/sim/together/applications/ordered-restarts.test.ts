@@ -190,12 +190,12 @@ deepTest('the dialog warns of each harm, and neither those nor dry-run mode refu
 test('an order is refused in a power failure, if it cannot be recorded, and once the application is back', async () => {
   const { site, wait, act, order, requests, daemon } = await openOutage(WATCHED, { spec: { nodes: '1', upses: 'one' } })
   act('mains-off')
-  await wait(0.5)
+  await wait(0.3)
   expect((await order()).code).toBe('power-failure')
   // The runner would refuse too, but only after the restart had been recorded.
   expect(daemon().state().guestApplications['main/qemu/103'].restarts).toEqual([])
   act('mains-on')
-  await wait(4)
+  await wait(3)
   site.watchdog.isDiskFull = true
   site.sockets.replace(Writer.prototype, 'checkWritable', () => failure('full', 'The disk is full.'))
   expect((await order()).code).toBe('store-unavailable')
