@@ -289,6 +289,7 @@ export const EVENT_CODES = {
   'power-guest-left': ['warning', 'A guest did not stop in time. Its node will be shut down anyway.'],
   'power-node-staying-up': ['info', 'A node stays up without its other guests until the battery is low.'],
   'power-node-shutting-down': ['warning', 'A node is being shut down because of a power failure.'],
+  'power-node-spared': ['info', 'A node stays up, because mains power returned before its shutdown command was sent.'],
   'power-node-off': ['info', 'A node that was shut down is confirmed to be off.'],
   'power-node-not-off': ['critical', 'A node did not shut down in time.'],
   'power-mains-back': ['info', 'Mains power is back, and the watchdog is waiting for it to stabilize.'],

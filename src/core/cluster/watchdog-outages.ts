@@ -10,7 +10,12 @@ const SCHEDULER_START_DELAY_MS = 600_000
  * rounds. In that case no event marks the end of the reboot.
  */
 const MAX_REBOOT_MS = 1_800_000
-const HOST_ONLINE_EVENT_CODES: ReadonlySet<string> = new Set(['host-up', 'host-recovered', 'power-node-back'])
+const HOST_ONLINE_EVENT_CODES: ReadonlySet<string> = new Set([
+  'host-up',
+  'host-recovered',
+  'power-node-spared',
+  'power-node-back',
+])
 
 function describeWatchdogAction(event: Event): string | undefined {
   const { code, host, facts } = event

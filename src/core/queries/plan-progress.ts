@@ -12,6 +12,11 @@ export function isShutdownOver({ step }: HostProgress): boolean {
   return step === 'off' || step === 'not-off'
 }
 
+/** Reports whether it is a host's turn to shut down, but the plan has had no chance to send the command. */
+export function isCommandUnsent({ step, attempt, hostPlan }: HostProgress): boolean {
+  return step === 'shutting-down' && attempt.attempts === 0 && hostPlan.shutdownBy.length > 0
+}
+
 /** Reports whether a host is up and the power failure plan has no pending work for it. */
 export function isIdle({ step }: HostProgress): boolean {
   return step === 'running' || step === 'on'

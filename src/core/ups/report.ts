@@ -7,12 +7,12 @@ import {
   formatTruncatedList,
 } from '../format.ts'
 import { isSilentSince } from '../guests/life-signs.ts'
-import { findCondition, findPresence } from '../power/presence/presence.ts'
+import { findCondition, findPresence, getBootTime } from '../power/presence/presence.ts'
 import { isIdle } from '../queries/plan-progress.ts'
-import type { PowerOutage } from '../state/features/ups.ts'
+import type { HostProgress, PowerOutage } from '../state/features/ups.ts'
 import { getRoundState } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
-import { elapsedMs, HOUR_MS } from '../time.ts'
+import { addMs, elapsedMs, HOUR_MS, isReached } from '../time.ts'
 import { guestKey } from './guests/progress.ts'
 import { cephFlagsToClear } from './ha/ceph-flags.ts'
 import { mustRearmHa } from './ha/release.ts'
@@ -34,6 +34,8 @@ export function endOutage(edit: OutageEditor): void {
     if (isDown && (findPresence(edit.state, host, edit.now)?.by ?? 'recovery') === 'recovery')
       edit.setHost(host, { step: 'starting', onAt: undefined })
   }
+  for (const host of edit.hosts())
+    if (hasIgnoredCommand(edit, host)) edit.setHost(host.host, { shutdownAt: undefined, onAt: undefined })
   for (const { cluster, trusted, guests } of Object.values(edit.state.powerSites)) {
     for (const { guest } of trusted ? guests.filter(({ running }) => running === false) : []) {
       const key = guestKey({ cluster, guest })
@@ -46,6 +48,13 @@ export function endOutage(edit: OutageEditor): void {
   edit.report('power-outage-over', sentence, isFullyRestored(edit.outage) ? { severity: 'info' } : {})
   endLeases(edit.draft)
   for (const id of outageIdsToPrune(edit.state)) edit.draft.put('powerOutages', id, undefined)
+}
+
+/** Reports whether a node's uptime, as read after the deadline of its shutdown, shows that it has never gone down. */
+function hasIgnoredCommand({ state, policy }: OutageEditor, { host, step, shutdownAt, offAt }: HostProgress): boolean {
+  const boot = getBootTime(state, host)
+  if (step !== 'on' || offAt !== undefined || shutdownAt === undefined || boot === undefined) return false
+  return isReached(boot.at, shutdownAt) && isReached(addMs(shutdownAt, policy.nodeDeadlineMs), boot.readAt)
 }
 
 /** The plan ends once the guests run, and does not wait for their signs of life. */
@@ -68,9 +77,10 @@ export function reportUnsavedPlan(edit: OutageEditor): void {
   if (outage.relapses === 0 && outage.stages.every(({ begunAt }) => begunAt === undefined)) return
   edit.set({ unsavedReported: true })
   const hosts = edit.hosts().flatMap(({ host, stage, leftAlone }) => (stage < 0 || leftAlone ? [] : [host]))
+  const manualGuests = Object.values(outage.guests).flatMap(({ name, onboot, ha }) => (onboot || ha ? [] : name))
   const tasks = [
     ...(hosts.length === 0 ? [] : [`start ${formatList(hosts)}`]),
-    'start the guests that do not start at boot',
+    `start the guests that do not start at boot${manualGuests.length === 0 ? '' : ` (${formatShortList(manualGuests)})`}`,
     ...Object.values(state.powerSites).flatMap(({ cluster, ha, ceph }) => [
       ...(ha.services.length === 0 && edit.cluster(cluster).haMethod === undefined
         ? []
@@ -140,7 +150,8 @@ export function summarizeOutage(outage: PowerOutage, isSignAwaited = false): str
   const hostSummaries = Object.values(hosts).flatMap(({ host, unseen, offAt, shutdownAt, onAt }) => {
     const downAt = shutdownAt ?? offAt
     if (unseen || (downAt ?? onAt) === undefined) return []
-    if (downAt === undefined) return `${host} was down, and came back before mains failed again`
+    if (downAt === undefined)
+      return `${host} was down, and came back ${outage.relapses > 0 ? 'before mains failed again' : 'by itself'}`
     const verb = shutdownAt === undefined ? 'went down' : 'began to shut down'
     const recoveryText =
       onAt === undefined || mainsBackAt === undefined || !wasWatched

@@ -5,6 +5,7 @@ import {
   listServices,
   runsWatchdog,
 } from '../dependencies/queries.ts'
+import { isCommandUnsent } from '../queries/plan-progress.ts'
 import { activePowerOutage, isAnyUpsOnBattery } from '../queries/supply.ts'
 import type { Provider } from '../state/features/dependencies.ts'
 import type { HostProgress, PowerOutage } from '../state/features/ups.ts'
@@ -110,7 +111,9 @@ function isProviderLeaving(state: State, outage: PowerOutage, { host = '', clust
 }
 
 /** A shutdown by upsmon or the owner shows in the node's journal. */
-function isHostLeaving(state: State, { mainsBackAt }: PowerOutage, { host, cluster, step }: HostProgress): boolean {
+function isHostLeaving(state: State, { mainsBackAt }: PowerOutage, progress: HostProgress): boolean {
+  if (mainsBackAt !== undefined && isCommandUnsent(progress)) return false
+  const { host, cluster, step } = progress
   const stop = getClusterFeeds(state).peers[cluster]?.announcedStops?.[host]
   const isRecent = stop !== undefined && elapsedMs(getRoundState(state).startedAt, stop.at) > 0
   const isAnnounced = isRecent && stop.kind === 'shut-down' && mainsBackAt === undefined

@@ -223,11 +223,10 @@ function stopShedGuests(edit: OutageEditor): void {
   const guestsToStop = shed.filter((guest) => {
     const host = guest.host === undefined ? undefined : edit.outage.hosts[guest.host]
     if (host === undefined || host.step !== 'running') return false
-    if (guest.step !== 'to-stop' || computeHostBattery(edit.state, edit.policy, edit.outage, host.hostPlan, edit.now)) {
+    if (computeHostBattery(edit.state, edit.policy, edit.outage, host.hostPlan, edit.now))
       return recheckShutdownDecision(edit, host, guest.stopAskedAt ?? edit.now) === 'applies'
-    }
-    // Mains returned before the shutdown was requested, so the guest never stopped.
-    edit.setGuest(guestKey(guest), { ...guest, step: 'running' })
+    // No request is sent or repeated on mains. A guest that has had one may still stop, and is then started again.
+    if (guest.step === 'to-stop') edit.setGuest(guestKey(guest), { ...guest, step: 'running' })
     return false
   })
   stopGuestsInOrder(edit, guestsToStop)

@@ -321,11 +321,14 @@ about('a clean shutdown', () => {
   }
 
   story('and the way back run from memory while the state cannot be written, but no outlet is turned off', () => {
-    const site = night(waking)
+    const guests = [...haTwo.guests, { id: 'qemu/102', host: 'pve1', onboot: false }]
+    const site = night({ world: { ...(waking.world ?? haTwo), guests } })
     site.storeOk = false
     site.deliver({ kind: 'store', ok: false, sentence: 'The disk is full.' })
     expectShutdownWithoutOutlets(site)
-    expect(findSentence(site, 'power-plan-not-saved')).toMatch(/start pve1 and pve2.*HA in cluster main.*unset noout/)
+    expect(findSentence(site, 'power-plan-not-saved')).toMatch(
+      /start pve1 and pve2.*at boot \(\S*102\).*HA in cluster main.*unset noout/,
+    )
     Object.assign(site.world.hosts.pve2 ?? {}, { state: 'booting', sinceS: site.world.nowS })
     comesBack(site)
   })

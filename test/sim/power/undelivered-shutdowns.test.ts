@@ -75,3 +75,30 @@ test.each(['mains fails again', 'the UPS orders a forced shutdown'])('a failed c
   else for (const unit of Object.values(site.world.units)) unit.fsd = true
   expect(goesDown('pve2')).toBe(true)
 })
+
+test('the summary does not count a node as shut down whose commands have all failed', () => {
+  const { site, returnMains } = afterLostCommands(['pve2', 'pve3'], 'failed')
+  returnMains()
+  expect(site.until(() => site.outage() === undefined, HOUR)).toBe(true)
+  const sentenceOf = (code: string) => site.events.find((event) => event.code === code)?.sentence
+  expect(sentenceOf('power-node-not-off')).toContain('Mains is back, so the command will not be repeated.')
+  expect(sentenceOf('power-outage-over')).toContain('No node was shut down.')
+})
+
+test('a shed guest whose shutdown has failed is neither asked again nor forced off on mains', () => {
+  let stopCount = 0
+  const site = night({
+    world: { ...three, guests: [{ id: 'qemu/101', host: 'pve2', tags: ['small'] }] },
+    fault: (action) => (action.do === 'stop-guest' && ++stopCount === 1 ? 'failed' : 'none'),
+  })
+  const { ups } = site.policy
+  const shed = { name: 'shed', afterMs: 60_000, shedTags: ['small'], hosts: [] }
+  site.policy = { ...site.policy, ups: ups && { ...ups, stages: [shed, ...ups.stages] } }
+  site.restart()
+  site.world.mains(false)
+  expect(site.until(() => stopCount > 0, HOUR)).toBe(true)
+  site.world.mains(true)
+  expect(site.until(() => site.outage() === undefined, HOUR)).toBe(true)
+  expect([stopCount, site.world.guests['qemu/101']?.running]).toEqual([1, true])
+  expect(trouble(site)).toEqual([])
+})

@@ -53,12 +53,13 @@ export const POWER_ALERTS = {
   PowerFailureHost: notice({
     severity: 'warning',
     about: 'host',
-    means: 'A host is being shut down because of a power failure, or has come back up afterwards.',
-    events: ['power-node-shutting-down', 'power-node-back'],
-    summary: (host, _message, code) =>
-      code === 'power-node-back'
-        ? `${host} is back after the power failure`
-        : `${host} is being shut down because of a power failure`,
+    means: 'A host is being shut down because of a power failure, stays up after all, or has come back up afterwards.',
+    events: ['power-node-shutting-down', 'power-node-spared', 'power-node-back'],
+    summary: (host, _message, code) => {
+      if (code === 'power-node-back') return `${host} is back after the power failure`
+      if (code === 'power-node-spared') return `${host} stays up, because mains power is back`
+      return `${host} is being shut down because of a power failure`
+    },
   }),
   PowerFailureTrouble: notice({
     severity: 'critical',

@@ -22,11 +22,15 @@ export function mayHaveShutDownAnyHost(editor: OutageEditor): boolean {
   return editor.hosts().some((host) => hasObeyed(editor, host) || isAsked(host))
 }
 
+export function isCommandWithheld(editor: OutageEditor, host: HostProgress): boolean {
+  return isBackOnMains(editor, host) && !mustFinishOnMains(editor, host)
+}
+
 /**
  * Reports whether a host on mains has to follow others, because it would fence itself without them, or they belong to
  * its stage. The stage alone is no reason to ask the watchdog's own host again, as nothing might start that host.
  */
-export function mustFinishOnMains(editor: OutageEditor, host: HostProgress): boolean {
+function mustFinishOnMains(editor: OutageEditor, host: HostProgress): boolean {
   const others = editor.hosts().filter((other) => other.host !== host.host && hasObeyed(editor, other))
   const leavingNodes = others.filter(({ cluster, step }) => cluster === host.cluster && step === 'shutting-down')
   const { ha } = editor.cluster(host.cluster)

@@ -4,7 +4,7 @@ import { runsWatchdog } from '../../dependencies/queries.ts'
 import { formatDurationText, formatList, stripFinalPeriod } from '../../format.ts'
 import { hasRepliedSince, lastReplyAt } from '../../power/presence/presence.ts'
 import { findUpdateInstallingPackages, hasUpdateStopped } from '../../queries/active-update.ts'
-import { isIdle, isShutdownOver } from '../../queries/plan-progress.ts'
+import { isCommandUnsent, isIdle, isShutdownOver } from '../../queries/plan-progress.ts'
 import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import { getClusterFeeds, getRoundState } from '../../state/initial.ts'
@@ -27,7 +27,7 @@ import {
   recheckShutdownDecision,
   type ShutdownDecisionStatus,
 } from './after-blackout.ts'
-import { isBackOnMains, mayHaveShutDownAnyHost, mustFinishOnMains } from './back-on-mains.ts'
+import { isBackOnMains, isCommandWithheld, mayHaveShutDownAnyHost } from './back-on-mains.ts'
 import { isOff, probeHostNow } from './presence.ts'
 import {
   explainNotStayingUp,
@@ -127,6 +127,7 @@ function recordHostRebooted(editor: OutageEditor, host: HostProgress): void {
     onAt: editor.now,
     ready: undefined,
     attempt: INITIAL_ATTEMPT,
+    shutdownAt: isCommandUnsent(host) ? undefined : host.shutdownAt,
   })
   const sentence = `${host.host} has rebooted since its shutdown stage began and is no longer on battery, so it will be left running.`
   editor.report('power-node-back', sentence, { host: host.host })
@@ -476,6 +477,8 @@ function waitForHostOff(editor: OutageEditor, host: HostProgress): void {
   const from = host.shutdownAt ?? host.since
   const validity = getShutdownDecisionStatus(editor, host)
   if (validity === 'booted') return recordHostRebooted(editor, host)
+  if (validity === 'applies' && isCommandUnsent(host) && isCommandWithheld(editor, host))
+    return recordHostSpared(editor, host)
   const { nodeDeadlineMs } = editor.policy
   const remainingMs = nodeDeadlineMs - elapsedMs(from, editor.now)
   // The host may have lost power and rebooted before the deadline passed. Unless a reboot has been ruled out, do not
@@ -489,6 +492,13 @@ function waitForHostOff(editor: OutageEditor, host: HostProgress): void {
   }
   sendShutdownCommand(editor, host)
   probeHostNow(editor, host.host)
+}
+
+function recordHostSpared(editor: OutageEditor, host: HostProgress): void {
+  cancelShutdown(editor, host)
+  editor.setHost(host.host, { shutdownAt: undefined })
+  const sentence = `Mains has returned before ${host.host} was sent its shutdown command, so it will be left running.`
+  editor.report('power-node-spared', sentence, { host: host.host })
 }
 
 function recordHostOff(editor: OutageEditor, host: HostProgress): void {
@@ -510,9 +520,12 @@ function recordShutdownOverdue(editor: OutageEditor, host: HostProgress, from: I
   const errorNote =
     host.attempt.lastError === undefined ? '' : ` The command failed: ${stripFinalPeriod(host.attempt.lastError)}.`
   const detail = host.hostPlan.shutdownBy.length === 0 ? ' No shutdown method is configured for it.' : errorNote
+  const outlook = isBackOnMains(editor, host)
+    ? 'Mains is back, so the command will not be repeated.'
+    : 'The power failure plan will continue, and the command will be retried while the battery lasts.'
   editor.report(
     'power-node-not-off',
-    `${host.host} has still not powered off ${formatDurationText(elapsedMs(from, editor.now))} after the shutdown command. The power failure plan will continue, and the command will be retried while the battery lasts.${detail}`,
+    `${host.host} has still not powered off ${formatDurationText(elapsedMs(from, editor.now))} after the shutdown command. ${outlook}${detail}`,
     { host: host.host },
   )
 }
@@ -527,7 +540,7 @@ function sendShutdownCommand(editor: OutageEditor, host: HostProgress): void {
   const methods = hostPlan.shutdownBy
   if (methods.length === 0 || !mayRetry(editor.draft, attempt)) return
   if (getShutdownDecisionStatus(editor, host) !== 'applies' || mayBeBooting(editor, host)) return
-  if (isBackOnMains(editor, host) && !mustFinishOnMains(editor, host)) return
+  if (isCommandWithheld(editor, host)) return
   const isRetry = attempt.taken === true || attempt.attempts > 0
   if (isRetry && !isShutdownWarranted(editor, host) && (attempt.taken === true || !isSameBoot(host, editor.now))) return
   const by = methods[Math.floor(attempt.attempts / ATTEMPTS_PER_METHOD) % methods.length] ?? 'api'
