@@ -196,7 +196,8 @@ export type GuestResource = {
   readonly netInBytes: number
   readonly netOutBytes: number
   readonly diskReadBytes: number
-  readonly diskWriteBytes: number
+  /** It is zero for a VM whose QEMU monitor has not responded, and undefined if the row has no counters. */
+  readonly diskWriteBytes?: number
 }
 export type NodeRow = {
   readonly node: string

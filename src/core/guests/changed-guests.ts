@@ -40,13 +40,13 @@ export function followCounters(
   before: Counters | undefined,
   { type, row }: Pick<GuestModel, 'type'> & { readonly row: Counters },
 ): { readonly counters: Counters | undefined; readonly isActive: boolean } {
-  const { uptimeS, netOutBytes, diskWriteBytes } = row
+  const { uptimeS, netOutBytes, diskWriteBytes = 0 } = row
   const counters = { uptimeS, netOutBytes, diskWriteBytes }
   if (uptimeS < BOOT_S) return { counters: undefined, isActive: false }
   // The row of a VM whose monitor has not responded lacks the writes.
   if (type === 'qemu' && diskWriteBytes === 0) return { counters: before, isActive: false }
   if (before === undefined || uptimeS < before.uptimeS || uptimeS - before.uptimeS > WINDOW_S)
     return { counters, isActive: false }
-  const hasWritten = type === 'lxc' || diskWriteBytes > before.diskWriteBytes
+  const hasWritten = type === 'lxc' || diskWriteBytes > (before.diskWriteBytes ?? 0)
   return { counters: before, isActive: hasWritten && netOutBytes > before.netOutBytes }
 }

@@ -89,11 +89,11 @@ const TRAFFIC_METRICS = [
 function writeTrafficMetrics({ guests }: ResourceRows, text: MetricText): void {
   for (const [gauge, counter, field, help] of TRAFFIC_METRICS) {
     text.startFamily(gauge, 'gauge', `${help} Legacy name for ${counter}.`)
-    for (const row of guests) if (row.isNodeOnline) text.sample(gauge, row.labels, row[field])
+    for (const row of guests) if (row.isNodeOnline) text.sample(gauge, row.labels, row[field] ?? 0)
   }
   for (const [, counter, field, help] of TRAFFIC_METRICS) {
     text.startFamily(counter, 'counter', help)
-    for (const row of guests) if (row.isNodeOnline) text.sample(counter, row.labels, row[field])
+    for (const row of guests) if (row.isNodeOnline) text.sample(counter, row.labels, row[field] ?? 0)
   }
 }
 

@@ -74,6 +74,5 @@ function toRow({ id, node, name = id }: KnownGuest): GuestResource {
     netInBytes: 0,
     netOutBytes: 0,
     diskReadBytes: 0,
-    diskWriteBytes: 0,
   }
 }

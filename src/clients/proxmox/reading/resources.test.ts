@@ -13,3 +13,12 @@ test.each([
     expect(guests?.map((row) => jobCoversGuest({ id: 'a', enabled: true, pool: 'prod' }, row))).toEqual([mayBeCovered])
   },
 )
+
+test('a row without counters is not read like that of a VM whose monitor has not responded', () => {
+  const row = { type: 'qemu', node: 'pve1', status: 'running' }
+  const guests = readResources([
+    { ...row, vmid: 100 },
+    { ...row, vmid: 101, diskwrite: 0 },
+  ])?.guests
+  expect(guests?.map(({ diskWriteBytes }) => diskWriteBytes)).toEqual([undefined, 0])
+})

@@ -71,7 +71,7 @@ function parseGuestRow(
       netInBytes: numberOrZero(row.netin),
       netOutBytes: numberOrZero(row.netout),
       diskReadBytes: numberOrZero(row.diskread),
-      diskWriteBytes: numberOrZero(row.diskwrite),
+      diskWriteBytes: maybeNumber(row.diskwrite),
       hostMemoryBytes: maybeNumber(row.memhost),
       lock: maybeText(row.lock),
       pool: maybeText(row.pool),
