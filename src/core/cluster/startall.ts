@@ -1,3 +1,4 @@
+import { JOURNAL_DELAY_MS } from '../reboots/journal-line.ts'
 import type { GuestRuns } from './guest-runs.ts'
 import { isStartTask } from './guest-tasks.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
@@ -32,8 +33,6 @@ type EarlierStartall = Startall & { readonly bootedS: number }
 const SAME_BOOT_S = 60
 /** Unless something holds it back, the task of a boot begins within this uptime. */
 const PROMPT_STARTALL_S = 120
-/** The journal shows within this time who has begun a task. */
-const JOURNAL_DELAY_S = 60
 
 /** Returns the `startall` of a node's current boot, or undefined if nothing shows that it has begun. */
 export function findStartall(node: string, evidence: StartallEvidence, last?: EarlierStartall): Startall | undefined {
@@ -62,7 +61,7 @@ export function findStartall(node: string, evidence: StartallEvidence, last?: Ea
 function awaitsJournal(task: Task, model: ClusterModel): boolean {
   const { nowS, bootedS = 0 } = getNodeTimes(model, task.node)
   const uptimeS = task.startS - getTaskBootS(task)
-  return uptimeS > PROMPT_STARTALL_S && Math.abs(nowS - bootedS - uptimeS) < JOURNAL_DELAY_S
+  return uptimeS > PROMPT_STARTALL_S && Math.abs(nowS - bootedS - uptimeS) * 1000 < JOURNAL_DELAY_MS
 }
 
 /** Returns the latest `startall` in a node's own log, if its date is wrong and nothing places it in an earlier boot. */

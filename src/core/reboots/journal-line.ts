@@ -205,3 +205,6 @@ function dateToEpochMs(date: readonly (number | undefined)[], fraction?: string)
   const days = era * 146_097 + dayOfEra - 719_468
   return (((days * 24 + hour) * 60 + minute) * 60 + second) * 1000 + Number(`0.${fraction ?? '0'}`) * 1000
 }
+
+/** A line is read within this time, which is that between two polls of a node's journal, with a margin. */
+export const JOURNAL_DELAY_MS = 20_000

@@ -1,6 +1,7 @@
 import { hasUserlandProbe } from '../../cluster/expected-services.ts'
 import { hostsShutDownByPlan, isLeftToRecovery } from '../../queries/plan-progress.ts'
 import { activePowerOutage, findUpsHostPolicy, mayHaveHadMains } from '../../queries/supply.ts'
+import { JOURNAL_DELAY_MS } from '../../reboots/journal-line.ts'
 import { elapsedSinceMs } from '../../state/elapsed.ts'
 import type { CleanStop, HostStop } from '../../state/features/evidence.ts'
 import { getClusterFeeds, getHostRecord, getRoundState } from '../../state/initial.ts'
@@ -17,8 +18,6 @@ export const MAX_STOP_DURATION_MS = 15 * 60_000
 const FIRMWARE_UPDATE_MS = HOUR_MS
 /** The maximum time between the reason for a shutdown and its detection. */
 const STOP_DETECTION_MS = 2 * 60_000
-/** The time between two polls of a node's journal, with a margin. */
-const JOURNAL_DELAY_MS = 20_000
 /** A UPS on battery may have replied for this long after the last reply that was stored. */
 const UPS_REPLY_LAG_MS = 20_000
 

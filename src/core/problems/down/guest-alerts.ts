@@ -16,6 +16,7 @@ import { findLastKillMs } from '../../checks/guests/oom-kills.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { measureSinceMs } from '../../queries/clock-step.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
+import { JOURNAL_DELAY_MS } from '../../reboots/journal-line.ts'
 import { MINUTE_MS } from '../../time.ts'
 import type { GuestState, ProblemAlert, Site } from '../types.ts'
 import { findAlertGuest, findCheckContext, listAlertGuests } from './site.ts'
@@ -29,9 +30,6 @@ type GuestStanding = Pick<
 
 /** With one of these holds, a guest only waits for its turn. */
 const QUEUE_HOLDS: readonly unknown[] = [undefined, 'task', 'starting', 'node-not-ready', 'unread']
-
-/** The list of guests can show a stop this long before the journal shows the kill, which the watchdog would repair. */
-const JOURNAL_DELAY_MS = 20_000
 
 /** Returns nothing for other alerts, and if the guest's state is not known. */
 export function findAlertStanding(site: Site, labels: Labels, startsMs: number): GuestStanding {
@@ -72,6 +70,7 @@ function findExcuses(
   if (reported === 'hung' && !['hung', 'frozen', 'unknown'].includes(condition)) return { quiet: SUPERSEDED }
   if (condition !== 'stopped') return { quiet: findExcuse(assessment, 'quiets'), failureCount }
   const isAgain = isAlert(alertname, 'PveGuestDown', 'PveGuestLeftDown') && stoppedMs > startsMs
+  // The list of guests can show a stop before the journal shows the kill, which the watchdog would repair.
   if (isAgain && assessment.cause === 'unexplained' && Math.abs(nowMs - stoppedMs) < JOURNAL_DELAY_MS)
     return { quiet: SUPERSEDED }
   const isUnexcused = assessment.cause !== 'person' && explainDelay(assessment) === undefined

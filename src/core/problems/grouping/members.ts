@@ -39,7 +39,7 @@ export function findFirstOfKind({ alert }: ProblemMember, members: readonly Prob
   return milestone !== undefined || Math.abs(alert.startsMs - first.startsMs) < burstMs ? first : alert
 }
 
-export const isRepairNotice = ({ alert }: ProblemMember) => alert.name === 'ProxmoxGuestsBroughtBack'
+export const isRepairNotice = ({ alert }: Pick<ProblemMember, 'alert'>) => alert.name === 'ProxmoxGuestsBroughtBack'
 
 /** Reports whether the condition of an alert still holds. The alert about a reboot only keeps firing for the record. */
 export function isOngoing({ alert, role }: ProblemMember): boolean {

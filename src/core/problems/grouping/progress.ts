@@ -1,8 +1,10 @@
 import { reportsGuestDown } from '../../alert-catalog/guest-conditions.ts'
 import { isAlert } from '../../alert-catalog/names.ts'
+import { isCriticalOrWorse } from '../../alert-catalog/severity.ts'
 import { isAlive } from '../../power/presence/presence.ts'
 import { measureSinceMs } from '../../queries/clock-step.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
+import { nodeToHostName } from '../../state/node-hosts.ts'
 import { MINUTE_MS } from '../../time.ts'
 import { findGuestsDownMs } from '../down/guest-alerts.ts'
 import { toGuestRecordKey } from '../down/guests.ts'
@@ -12,7 +14,7 @@ import { alertToCause, assignAlertToCause, type CauseAssignment, findCause, isIn
 import { findCorrelationRule } from './correlation-rules.ts'
 import { followDowntime, markUncounted } from './downtime.ts'
 import { describeMissingGuests, type GuestFate, listGuestFates } from './guests.ts'
-import { isOngoing } from './members.ts'
+import { isOngoing, isRepairNotice } from './members.ts'
 import { combineOutage, isSameProblem } from './outages.ts'
 import type { ProblemRecord } from './record.ts'
 import { toSituation } from './situation.ts'
@@ -56,7 +58,27 @@ export function placeAlert(
     alert,
     stored.map(({ cause }) => cause),
   )
-  return earlierCause === undefined ? placement : assignAlertToCause(site, alert, [earlierCause])
+  if (earlierCause !== undefined) return assignAlertToCause(site, alert, [earlierCause])
+  return placement ?? placeRepairNotice(site, alert, openRecords)
+}
+
+/** HA may have moved a guest before the watchdog started it, so the notice can name a host that has never failed. */
+function placeRepairNotice(
+  { state }: ProblemContext,
+  alert: ProblemAlert,
+  openRecords: readonly ProblemRecord[],
+): CauseAssignment | undefined {
+  if (!isRepairNotice({ alert }) || isCriticalOrWorse(alert.severity)) return undefined
+  const [latest] = Object.values(state.guestRepairs)
+    .filter(({ cluster, node, startedAt }) => startedAt && nodeToHostName(state, cluster, node) === alert.labels.host)
+    .toSorted((a, b) => (b.startedAt?.wallMs ?? 0) - (a.startedAt?.wallMs ?? 0))
+  if (latest === undefined) return undefined
+  const awaitsGuest = ({ cause, downEndsMs = {}, goneMs }: ProblemRecord) =>
+    (isOutage(cause) || cause.kind === 'power') &&
+    goneMs !== undefined &&
+    Object.hasOwn(downEndsMs, toGuestRecordKey(latest.cluster, latest.guest))
+  const cause = openRecords.find(awaitsGuest)?.cause
+  return cause && { cause, role: 'step' }
 }
 
 /** Returns the downtime of the last problem with the same subject, so that repeated failures are counted. */

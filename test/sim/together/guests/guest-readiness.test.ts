@@ -90,7 +90,7 @@ describe('the startall of this boot', () => {
     const lines = ['Starting VM 100', 'Starting VM 101', 'Starting VM 102']
     const task = night.addTask({ type: 'startall', id: '', lines, forMs: 1_000 })
     for (const guest of ['webshop', 'postgres', 'wiki']) night.act('guest-start', { guest })
-    await night.wait(0.6)
+    await night.wait(0.1)
     const upid = formatUpid({ wallClock: new NodeWallClock(epochMs, 0, 1) }, task)
     appendJournal(world, cluster, cluster.nodes[0], 'pvedaemon', `<root@pam> starting task ${upid}`)
     expect(await night.comesBack('minecraft', 4)).toBe(false)

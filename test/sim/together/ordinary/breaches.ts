@@ -10,9 +10,6 @@ export const KNOWN_BREACHES: Readonly<Record<string, readonly string[]>> = {
   // The UPS turns off without a warning, so no last message rings, and the watchdog's own container still runs.
   'worn-battery lone/outside': ['left without a ring: its machine'],
   'worn-battery lone/container': ['lost power on battery: pve1', 'left without a ring: pve1'],
-  // The guests are back before the alerts about their storage have ended, so their start gets a silent post of its own.
-  'ups-12min three-ha/container nas-on-mains': ['too many posts: 5, limit 4'],
-  'first-node-hangs ha-nas': ['too many posts: 3, limit 2'],
   // The journal missed these shutdowns, so a second post warns that the other node would not be recovered.
   'quick-shutdown two/outside no-meter +5s': ['too many posts: 2, limit 1'],
   'quick-shutdown two/outside no-meter +10s': ['too many posts: 2, limit 1'],
