@@ -34,8 +34,12 @@ export function endOutage(edit: OutageEditor): void {
     if (isDown && (findPresence(edit.state, host, edit.now)?.by ?? 'recovery') === 'recovery')
       edit.setHost(host, { step: 'starting', onAt: undefined })
   }
-  for (const host of edit.hosts())
-    if (hasIgnoredCommand(edit, host)) edit.setHost(host.host, { shutdownAt: undefined, onAt: undefined })
+  for (const { host, onAt } of edit.hosts().filter((each) => hasIgnoredCommand(edit, each))) {
+    // The node may have been down before mains failed again.
+    const bootedAt = getBootTime(edit.state, host)?.at
+    const wasDown = bootedAt !== undefined && isReached(edit.outage.startedAt, bootedAt)
+    edit.setHost(host, { shutdownAt: undefined, onAt: wasDown ? onAt : undefined })
+  }
   for (const { cluster, trusted, guests } of Object.values(edit.state.powerSites)) {
     for (const { guest } of trusted ? guests.filter(({ running }) => running === false) : []) {
       const key = guestKey({ cluster, guest })

@@ -1,9 +1,10 @@
+import { INITIAL_ATTEMPT } from '../actions/attempt.ts'
 import { listActiveHolds } from '../actions/holds.ts'
 import { isKeptForLast } from '../dependencies/order.ts'
 import { runsWatchdog } from '../dependencies/queries.ts'
 import { formatDurationText, formatList } from '../format.ts'
 import { isIdle, isShutdownOver } from '../queries/plan-progress.ts'
-import type { HostProgress } from '../state/features/ups.ts'
+import type { GuestProgress, HostProgress } from '../state/features/ups.ts'
 import { elapsedMs } from '../time.ts'
 import { computeHostBattery, findUrgentShutdownReason, isUnderForcedShutdown, mayShutDown } from './battery/runtime.ts'
 import { shedDueAlertGuests } from './guests/alert-guests.ts'
@@ -227,9 +228,16 @@ function stopShedGuests(edit: OutageEditor): void {
       return recheckShutdownDecision(edit, host, guest.stopAskedAt ?? edit.now) === 'applies'
     // No request is sent or repeated on mains. A guest that has had one may still stop, and is then started again.
     if (guest.step === 'to-stop') edit.setGuest(guestKey(guest), { ...guest, step: 'running' })
+    else forgetFailedStop(edit, guest)
     return false
   })
   stopGuestsInOrder(edit, guestsToStop)
+}
+
+/** If mains fails again, the guest is then asked anew, and has its whole timeout. */
+function forgetFailedStop(edit: OutageEditor, guest: GuestProgress): void {
+  if (guest.step !== 'stopping' || guest.heldUp !== 'stop' || guest.attempt.actionId !== undefined) return
+  edit.setGuest(guestKey(guest), { ...guest, attempt: INITIAL_ATTEMPT, stopAskedAt: undefined, heldUp: undefined })
 }
 
 function finishStages(edit: OutageEditor): void {

@@ -78,11 +78,14 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a node is shut down although mains returned before it was told to',
-    edits: edit(
-      'ups/hosts/shutdown.ts',
-      'return editor.outage.stages[host.stage]?.committedAt !== undefined || isShutdownWarranted(editor, host)',
-      'return true || isShutdownWarranted(editor, host)',
-    ),
+    edits: [
+      ...edit(
+        'ups/hosts/shutdown.ts',
+        'return editor.outage.stages[host.stage]?.committedAt !== undefined || isShutdownWarranted(editor, host)',
+        'return true || isShutdownWarranted(editor, host)',
+      ),
+      ...edit('ups/hosts/back-on-mains.ts', 'return !isHostOnBattery(', 'return false && !isHostOnBattery('),
+    ],
     first: 'a short power failure that ends before',
   },
   {

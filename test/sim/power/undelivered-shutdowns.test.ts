@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { findComingSilence } from '../../../src/core/ups/silence.ts'
 import { trouble } from './morning.ts'
 import { HOUR, MINUTE, night, three } from './story.ts'
 
@@ -85,20 +86,115 @@ test('the summary does not count a node as shut down whose commands have all fai
   expect(sentenceOf('power-outage-over')).toContain('No node was shut down.')
 })
 
-test('a shed guest whose shutdown has failed is neither asked again nor forced off on mains', () => {
+const SHEDDING = [{ name: 'shed', afterMs: 60_000, shedTags: ['small'], hosts: [] }]
+
+/** Returns a night in which mains has returned just after the first request to stop a shed guest has failed. */
+function afterFailedShedding() {
   let stopCount = 0
   const site = night({
     world: { ...three, guests: [{ id: 'qemu/101', host: 'pve2', tags: ['small'] }] },
+    ups: { stages: SHEDDING },
     fault: (action) => (action.do === 'stop-guest' && ++stopCount === 1 ? 'failed' : 'none'),
   })
-  const { ups } = site.policy
-  const shed = { name: 'shed', afterMs: 60_000, shedTags: ['small'], hosts: [] }
-  site.policy = { ...site.policy, ups: ups && { ...ups, stages: [shed, ...ups.stages] } }
-  site.restart()
   site.world.mains(false)
   expect(site.until(() => stopCount > 0, HOUR)).toBe(true)
   site.world.mains(true)
+  return { site, readGuest: () => ({ stopCount, isRunning: site.world.guests['qemu/101']?.running }) }
+}
+
+test('a shed guest whose shutdown has failed is neither asked again nor forced off on mains', () => {
+  const { site, readGuest } = afterFailedShedding()
   expect(site.until(() => site.outage() === undefined, HOUR)).toBe(true)
-  expect([stopCount, site.world.guests['qemu/101']?.running]).toEqual([1, true])
+  expect(readGuest()).toEqual({ stopCount: 1, isRunning: true })
   expect(trouble(site)).toEqual([])
+})
+
+test('a shed guest whose shutdown has failed is asked again if mains fails again', () => {
+  const { site, readGuest } = afterFailedShedding()
+  site.run(4 * MINUTE)
+  site.world.mains(false)
+  site.run(2 * MINUTE)
+  expect([readGuest(), site.has('power-guest-left')]).toEqual([{ stopCount: 2, isRunning: false }, false])
+})
+
+const findSummary = ({ events }: ReturnType<typeof night>) =>
+  events.find(({ code }) => code === 'power-outage-over')?.sentence
+
+test('the summary counts a node that has booted since its command, although it was never seen off', () => {
+  const { site, returnMains } = afterLostCommands(['pve2', 'pve3'], 'lost')
+  site.until(() => site.has('power-node-not-off', 'pve2'), HOUR)
+  returnMains()
+  Object.assign(site.world.hosts.pve2 ?? {}, { bootedAtS: site.world.nowS })
+  site.until(() => site.outage() === undefined, HOUR)
+  expect(findSummary(site)).toContain('pve2 began to shut down')
+})
+
+test('the watchdog does not expect to stop while its own command is unsent and mains is back', () => {
+  const { site, returnMains } = afterLostCommands(['pve1'], 'failed', { runsHere: 'pve1' })
+  returnMains()
+  site.upgrade((outage) => {
+    const hosts = Object.entries(outage.hosts).map(([name, host]) => [name, { ...host, attempt: { attempts: 0 } }])
+    return { ...outage, hosts: Object.fromEntries(hosts) }
+  })
+  expect([site.outage()?.hosts.pve1?.step, findComingSilence(site.state, site.now())]).toEqual([
+    'shutting-down',
+    undefined,
+  ])
+})
+
+/** Returns a night in which mains has returned just after a slow guest was shed. */
+function whileShedGuestStops(stableMs: number) {
+  const site = night({
+    world: { ...three, guests: [{ id: 'qemu/101', host: 'pve2', tags: ['small'], stopS: 170 }] },
+    ups: { stableMs, stages: SHEDDING },
+  })
+  site.world.mains(false)
+  expect(site.until(() => site.actions.some((action) => action.do === 'stop-guest'), HOUR)).toBe(true)
+  site.world.mains(true)
+  site.run(10)
+  return site
+}
+
+test.each([300_000, 60_000])('a shed guest that stops on mains is started again if the wait is %i ms', (stableMs) => {
+  expect(trouble(whileShedGuestStops(stableMs))).toEqual([])
+})
+
+test('a shed guest that stops on mains is started again, even if the watchdog has restarted meanwhile', () => {
+  const site = whileShedGuestStops(60_000)
+  site.restart()
+  expect(trouble(site)).toEqual([])
+})
+
+test('a node is not spared while the command of a node that its quorum needs is under way', () => {
+  const guests = [
+    { id: 'qemu/100', host: 'pve1', ha: true },
+    { id: 'qemu/101', host: 'pve2', stopS: 45 },
+  ]
+  const site = night({ world: { ...three, haMethod: 'none', batteryS: 100, guests }, runsHere: 'pve1' })
+  site.world.mains(false)
+  expect(site.until(() => site.has('power-node-shutting-down', 'pve3'), HOUR)).toBe(true)
+  site.run(3)
+  site.world.mains(true)
+  site.run(5 * MINUTE)
+  expect(site.world.broken).toEqual([])
+})
+
+test('the summary counts a node that was shut down before mains failed again, although its second command has failed', () => {
+  let failing = 'start-guest'
+  const site = night({
+    world: { ...three, guests: [{ id: 'qemu/101', host: 'pve2', onboot: false }] },
+    ups: { stages: [{ name: 'only', afterMs: 300_000, shedTags: [], hosts: ['pve2'] }] },
+    fault: (action) => (action.do === failing ? 'failed' : 'none'),
+  })
+  site.world.mains(false)
+  site.until(() => site.has('power-node-off'), HOUR)
+  site.world.mains(true)
+  site.until(() => site.has('power-node-back'), HOUR)
+  site.world.mains(false)
+  site.until(() => site.has('power-relapsed'), HOUR)
+  failing = 'shutdown-node'
+  site.until(() => site.outage()?.hosts.pve2?.step === 'shutting-down', HOUR)
+  site.world.mains(true)
+  site.until(() => site.outage() === undefined, HOUR)
+  expect(findSummary(site)).toContain('pve2 was down')
 })

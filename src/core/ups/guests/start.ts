@@ -81,6 +81,7 @@ function toStartRequest(
   const upSince = nodeUpSince(editor, progress)
   if (upSince === undefined) return undefined
   const status = findFreshStatus(editor, progress, upSince)
+  const isBusy = step === 'stopping' ? mayStillStop(editor, progress) : isInFlight(editor.draft, attempt)
   const isFirstTry = attempt.attempts === 1 && attempt.lastError === undefined
   return {
     ...progress,
@@ -92,7 +93,7 @@ function toStartRequest(
     waitingSince: findEarlyStartTime(editor, progress) ?? upSince,
     // Until the first start, the attempts are those of the shutdown.
     attempt: step === 'starting' ? attempt : INITIAL_ATTEMPT,
-    isHeld: progress.isUnwanted || isLeftToProxmox(editor, progress, upSince) || isInFlight(editor.draft, attempt),
+    isHeld: progress.isUnwanted || isLeftToProxmox(editor, progress, upSince) || isBusy,
     hasLostTurn: progress.heldUp === 'start' && step === 'starting' && !isFirstTry,
   }
 }
@@ -110,8 +111,7 @@ function isLeftToProxmox(editor: OutageEditor, guest: GuestProgress, upSince: In
 
 /** Records that a guest has moved, is running or has timed out. */
 function trackGuest(editor: OutageEditor, guest: GuestProgress): void {
-  // A stop command that is still in flight may yet take effect.
-  if (guest.step === 'stopping' && isInFlight(editor.draft, guest.attempt)) return
+  if (guest.step === 'stopping' && mayStillStop(editor, guest)) return
   const key = guestKey(guest)
   const { node = guest.node } = findTrustedStatus(editor, guest) ?? {}
   if (node !== guest.node) {
@@ -122,13 +122,28 @@ function trackGuest(editor: OutageEditor, guest: GuestProgress): void {
   }
   const upSince = nodeUpSince(editor, guest)
   if (upSince === undefined) return
-  const status = findFreshStatus(editor, guest, upSince)
+  const status = isListedFromBeforeStop(editor, guest) ? undefined : findFreshStatus(editor, guest, upSince)
   // Proxmox lists a stopped VM as running while it is backed up.
   const isOnlyBackedUp = status?.lock === 'backup' && guest.step === 'stopped' && !startsAutomatically(editor, guest)
   if (status?.running === true && !isOnlyBackedUp) return recordRunning(editor, guest)
   // Proxmox would refuse the start. The error has its own alert, and its repair waits until the plan lets go.
   if (status?.haError) return editor.setGuest(key, { ...guest, step: 'given-up' })
   if (editor.draft.hasReached(addMs(upSince, GUEST_START_DEADLINE_MS))) giveUpAtDeadline(editor, guest)
+}
+
+function isListedFromBeforeStop(editor: OutageEditor, guest: GuestProgress): boolean {
+  const { step, stoppedAt } = guest
+  if (step !== 'stopped' || stoppedAt?.bootId !== editor.now.bootId) return false
+  return findFreshStatus(editor, guest, addMs(stoppedAt, STATUS_DELAY_MS)) === undefined
+}
+
+/** A request whose result was lost runs until its timeout. A clock that was set back must not prolong that wait. */
+function mayStillStop(editor: OutageEditor, guest: GuestProgress): boolean {
+  const { attempt, heldUp, downMs } = guest
+  if (isInFlight(editor.draft, attempt)) return true
+  if (heldUp === 'stop' || attempt.askedAt === undefined || elapsedMs(attempt.askedAt, editor.now) < 0) return false
+  if (findTrustedStatus(editor, guest)?.running === false) return false
+  return !editor.draft.hasReached(addMs(attempt.askedAt, downMs + STATUS_DELAY_MS))
 }
 
 function recordRunning(editor: OutageEditor, guest: GuestProgress): void {

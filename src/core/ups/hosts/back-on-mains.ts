@@ -26,6 +26,16 @@ export function isCommandWithheld(editor: OutageEditor, host: HostProgress): boo
   return isBackOnMains(editor, host) && !mustFinishOnMains(editor, host)
 }
 
+/** Reports whether a host may yet have to follow another node, whose own shutdown is still undecided. */
+export function mayHaveToFollow(editor: OutageEditor, host: HostProgress): boolean {
+  const isUndecided = (other: HostProgress) =>
+    other.step === 'stopping-guests' ||
+    (other.step === 'shutting-down' &&
+      !hasObeyed(editor, other) &&
+      (isInFlight(editor.draft, other.attempt) || !isCommandWithheld(editor, other)))
+  return editor.hosts().some((other) => other.cluster === host.cluster && isUndecided(other))
+}
+
 /**
  * Reports whether a host on mains has to follow others, because it would fence itself without them, or they belong to
  * its stage. The stage alone is no reason to ask the watchdog's own host again, as nothing might start that host.

@@ -27,7 +27,7 @@ import {
   recheckShutdownDecision,
   type ShutdownDecisionStatus,
 } from './after-blackout.ts'
-import { isBackOnMains, isCommandWithheld, mayHaveShutDownAnyHost } from './back-on-mains.ts'
+import { isBackOnMains, isCommandWithheld, mayHaveShutDownAnyHost, mayHaveToFollow } from './back-on-mains.ts'
 import { isOff, probeHostNow } from './presence.ts'
 import {
   explainNotStayingUp,
@@ -477,8 +477,8 @@ function waitForHostOff(editor: OutageEditor, host: HostProgress): void {
   const from = host.shutdownAt ?? host.since
   const validity = getShutdownDecisionStatus(editor, host)
   if (validity === 'booted') return recordHostRebooted(editor, host)
-  if (validity === 'applies' && isCommandUnsent(host) && isCommandWithheld(editor, host))
-    return recordHostSpared(editor, host)
+  const isSpared = isCommandUnsent(host) && isCommandWithheld(editor, host) && !mayHaveToFollow(editor, host)
+  if (validity === 'applies' && isSpared) return recordHostSpared(editor, host)
   const { nodeDeadlineMs } = editor.policy
   const remainingMs = nodeDeadlineMs - elapsedMs(from, editor.now)
   // The host may have lost power and rebooted before the deadline passed. Unless a reboot has been ruled out, do not
