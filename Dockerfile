@@ -38,7 +38,7 @@ RUN apt-get update \
 COPY --from=build /program /opt/proxmox-watchdog
 
 ARG COMMIT=unknown
-ARG VERSION=0.10.0
+ARG VERSION=0.11.0
 LABEL org.opencontainers.image.title="proxmox-watchdog" \
   org.opencontainers.image.description="Finds dead Proxmox VE hosts and power-cycles them safely" \
   org.opencontainers.image.licenses="MIT" \
