@@ -43,15 +43,26 @@ function unpackProgram(commit: string): string {
 }
 
 async function compare(commit: string, stories: ReadonlyMap<string, Story>, { exact, diaries }: Flags) {
-  using oldPlayer = new Player([], unpackProgram(commit))
-  using newPlayer = new Player()
+  const oldRoot = unpackProgram(commit)
+  using players = new DisposableStack()
+  let oldPlayer = players.use(new Player([], oldRoot))
+  const newPlayer = players.use(new Player())
   const differences: (Difference & { name: string })[] = []
+  const leftOut: string[] = []
   for (const [name, story] of stories) {
-    const play = (player: Player, source: string) =>
-      player.play(story).catch(() => {
-        throw new Error(`${name} could not be played with ${source}. The simulation's error is above.`)
-      })
-    const [before, now] = await Promise.all([play(oldPlayer, commit), play(newPlayer, 'this source')])
+    const [before, now] = await Promise.all([
+      // The owner of a story may use a button that the commit does not have yet.
+      oldPlayer.play(story).catch(() => undefined),
+      newPlayer.play(story).catch(() => {
+        throw new Error(`${name} could not be played with this source. The simulation's error is above.`)
+      }),
+    ])
+    if (before === undefined) {
+      console.error(`${name}: left out, because of the error above`)
+      leftOut.push(name)
+      oldPlayer = players.use(new Player([], oldRoot))
+      continue
+    }
     const difference = exact ? findExactDifference(before, now) : findDifference(before, now)
     console.error(`${name}: ${difference?.verdict ?? 'the same'}`)
     if (difference !== undefined) differences.push({ name, ...difference })
@@ -60,7 +71,8 @@ async function compare(commit: string, stories: ReadonlyMap<string, Story>, { ex
       console.log([`\n=== ${name} with this source`, ...now.diary].join('\n'))
     }
   }
-  return differences.toSorted((a, b) => a.rank - b.rank)
+  if (leftOut.length === stories.size) throw new Error(`No story could be played with ${commit}. The errors are above.`)
+  return { differences: differences.toSorted((a, b) => a.rank - b.rank), leftOut }
 }
 
 async function main(): Promise<void> {
@@ -69,11 +81,13 @@ async function main(): Promise<void> {
   const [commit] = positionals
   if (commit === undefined || positionals.length > 1) throw new Error('Name one commit.')
   const stories = options.exact ? varyAlertSettings(selectStories(options)) : selectStories(options)
-  const differences = await compare(commit, stories, options)
+  const { differences, leftOut } = await compare(commit, stories, options)
   for (const { name, verdict, lines } of differences) console.log([`\n${name} is ${verdict}:`, ...lines].join('\n  '))
   const count = (verdict: string) => differences.filter((each) => each.verdict === verdict).length
   const counts = ['worse', 'different', 'better'].map((verdict) => `${count(verdict)} ${verdict}`)
-  console.log(`\nAgainst ${commit}: ${counts.join(', ')}, ${stories.size - differences.length} the same`)
+  const sameCount = stories.size - differences.length - leftOut.length
+  if (leftOut.length > 0) console.log(`\nLeft out, because ${commit} cannot play them: ${leftOut.join(', ')}`)
+  console.log(`\nAgainst ${commit}: ${counts.join(', ')}, ${sameCount} the same`)
   const failureCount = options.exact ? differences.length : count('worse')
   process.exitCode = failureCount > 0 ? 1 : 0
 }
