@@ -39,6 +39,7 @@ export class CutRules {
   readonly #spentGraceMs = new Map<ClusterNode, number>()
   #lastCut: { readonly node: ClusterNode; readonly atMs: number } | undefined
   #relayChangeCount = 0
+  #inspectedAtMs = 0
 
   constructor(site: Site, spec: SiteSpec, chronicle: Chronicle, report: Report) {
     this.#site = site
@@ -57,7 +58,10 @@ export class CutRules {
       this.#follow(`silence of ${node.name}`, !isResponding)
     }
     this.#follow('battery', !world.mainsOn)
-    this.#follow('silent upsd', world.upses.length > 0 && world.upses.every(({ fault }) => fault === 'silent'))
+    // The watchdog's wait ends within seconds of its limit, so this counts from its episode, and not from the judge's next look.
+    const isUpsdSilent = world.upses.length > 0 && world.upses.every(({ fault }) => fault === 'silent')
+    const episodeMs = this.#chronicle.episodeTimesMs.findLast((atMs) => atMs > this.#inspectedAtMs)
+    this.#follow('silent upsd', isUpsdSilent, episodeMs)
     this.#follow('Ceph error', cluster.cephFault !== undefined)
     this.#follow('no etcd', etcd.isDown)
     this.#follow('no witness', watchdogs.length > 1 && watchdogs.some(({ isRunning }) => !isRunning))
@@ -71,6 +75,7 @@ export class CutRules {
     this.#follow('silent majority', silent.length > 1 && silent.length > votes / 2)
     this.#follow('storm', unheld.length > Math.max(1, Math.floor((cluster.nodes.length - 1) / 2)))
     this.#checkRelays()
+    this.#inspectedAtMs = this.#site.time.nowMs
   }
 
   /** Checks a request that wakes a node. */
@@ -191,9 +196,9 @@ export class CutRules {
     this.#relayChangeCount = relayChanges.length
   }
 
-  #follow(reason: string, exists: boolean): void {
+  #follow(reason: string, exists: boolean, sinceMs = this.#site.time.nowMs): void {
     if (!exists) this.#sinceMs.delete(reason)
-    else if (!this.#sinceMs.has(reason)) this.#sinceMs.set(reason, this.#site.time.nowMs)
+    else if (!this.#sinceMs.has(reason)) this.#sinceMs.set(reason, sinceMs)
   }
 
   #hasLasted(reason: string, ms = UNSEEN_MS): boolean {
