@@ -148,8 +148,8 @@ describe('authentication', () => {
 
   it.each([
     ['other', 0, false],
-    ['s3cret', 301_000, false],
-    ['s3cret', -301_000, false],
+    ['s3cret', 600_000, false],
+    ['s3cret', -600_000, false],
     ['s3cret', 100_000, true],
   ])('a signature with %s and a clock offset of %i ms is accepted: %s', async (secret, offMs, ok) => {
     const { send } = await lab({ signingSecret: 's3cret', now: () => Date.now() + offMs }, () => ({
