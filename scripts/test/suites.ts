@@ -74,7 +74,7 @@ const DEEP_ONLY_TEST_PATTERNS = [
   // These check that the simulations notice a bug. The stories that check the program itself run in CI.
   'test/sim/**/{mutants,self-tests/*}.test.ts',
   'test/sim/problems/{newest-message,properties,wording}.test.ts',
-  'test/sim/together/open-faults/{presence,starting-hosts}.test.ts',
+  'test/sim/together/open-faults/{messages,presence,starting-hosts}.test.ts',
   'test/sim/{nights,cluster/nights,alerts/months,alerts/crowd}.test.ts',
   'test/sim/together/sites/pairs/longer.test.ts',
   'test/sim/together/*/{changing-year,month,nights,scrambled,stuck-shutdown}.test.ts',
