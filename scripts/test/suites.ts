@@ -72,7 +72,7 @@ const DEEP_ONLY_TEST_PATTERNS = [
   'test/{faces/grafana,images/podman}.test.ts',
   'test/packages/{deb-going-back,lxc-release,lxc-retry,npm}.test.ts',
   // These check that the simulations notice a bug. The stories that check the program itself run in CI.
-  'test/sim/**/{mutants,self-tests/*}.test.ts',
+  'test/sim/**/{mutants,ordinary/breaches,self-tests/*}.test.ts',
   'test/sim/problems/{newest-message,properties,wording}.test.ts',
   'test/sim/together/open-faults/{messages,presence,starting-hosts}.test.ts',
   'test/sim/{nights,cluster/nights,alerts/months,alerts/crowd}.test.ts',
@@ -80,17 +80,18 @@ const DEEP_ONLY_TEST_PATTERNS = [
   'test/sim/together/*/{changing-year,month,nights,scrambled,stuck-shutdown}.test.ts',
   // These are about reports, predictions, the wording or grouping of messages, and needless ones.
   'test/sim/problems/disks.test.ts',
-  'test/sim/together/guests/after-presses.test.ts',
+  'test/sim/together/guests/{after-presses,current-texts}.test.ts',
+  'test/sim/together/{month/sleeping-nas,power-failures/{outlook,unsent-shutdown}}.test.ts',
   'test/sim/what-if/{power,predictions,unprotected}.test.ts',
   'test/sim/together/alerts/{backups,ended-alerts,ignoring,one-story}.test.ts',
-  'test/sim/together/applications/{certificates,history,long-causes,outage-times}.test.ts',
+  'test/sim/together/applications/{certificates,first-described,history,long-causes,names,outage-times}.test.ts',
   'test/sim/together/{guests/guest-comeback,month/provider-updates,recovery/{cycle-limits,requested-cycle}}.test.ts',
   'test/sim/together/reports/{availability,past-problems,single-node,weekly-report}.test.ts',
   'test/sim/together/{ordinary/predictions,risks/{lone-node-risks,observed-risks,risks}}.test.ts',
   'test/{e2e/support,e2e/what-if,faces/rules-agreement,golden/alertmanager/amtool}.test.ts',
   // These repeat with real processes what the simulations and the driver contracts check in CI.
   'test/e2e/{alerts-relay,pair/life-cycle,power-faults,power-kill,recovery,rolling-update,second-name-server}.test.ts',
-  'test/page/watching.test.ts',
+  'test/page/{applications,evidence,watching}.test.ts',
   // These measure what the program costs.
   'test/{e2e/loaded-modules,guests/cost,sim/together/all-features/idle-cost}.test.ts',
   // This boots a kernel in QEMU, to record its panic.

@@ -46,17 +46,17 @@ test('a TCP check of port 53 does not hide a name server that accepts connection
 })
 
 test.each([
-  ['only its web page rings', [{ do: 'confirm', id: '8096' }], 'WARNING'],
-  ['the owner has chosen "Let it ring"', [{ do: 'confirm', id: DNS_ID }], 'CRITICAL'],
+  ['only its web page rings', 'WARNING', [{ do: 'confirm', id: '8096' }]],
+  ['the owner has chosen "Let it ring"', 'CRITICAL', [{ do: 'confirm', id: DNS_ID }]],
   [
     'the owner has chosen "Only warn" and then "Let it ring"',
+    'CRITICAL',
     [
       { do: 'unconfirm', id: DNS_ID },
       { do: 'confirm', id: DNS_ID },
     ],
-    'CRITICAL',
   ],
-])('if %s, a dead DNS is reported as %s', async (_, choices, level) => {
+])('if %s, a dead DNS is reported as %s', async (_, level, choices) => {
   const { wait, act, choose, levels } = await open({ discover: true }, { guest: PIHOLE })
   await wait(3)
   for (const choice of choices) expect(choose(choice).ok).toBe(true)

@@ -13,8 +13,11 @@ const FILE = new URL('table.md', import.meta.url)
 const MESSAGES_FILE = new URL('messages.txt', import.meta.url)
 const { NIGHTS = '', DIARY, UPDATE_GOLDEN } = process.env
 
-/** CI leaves the shifted nights to `test:deep`, except for one night of each chore. */
-const CHOSEN = sample(selectNights(NIGHTS), ({ name, isShifted }) => !isShifted || QUOTED_NIGHTS.includes(name))
+/** CI plays one night of each failure and chore, and those of a single node that are not shifted. */
+const CHOSEN = sample(
+  selectNights(NIGHTS),
+  ({ name, isShifted }) => QUOTED_NIGHTS.includes(name) || (name.includes(' lone/') && !isShifted),
+)
 if (CHOSEN.length === 0) throw new Error(`NIGHTS=${NIGHTS} matches no night of table.md.`)
 
 const rows = parseTable(readFileSync(FILE, 'utf8'))

@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { deepTest, sample } from '../../../support/sampling.ts'
 import { countWords, isRing, MAX_RING_WORDS } from './arrivals.ts'
@@ -31,7 +32,13 @@ const LONG_RINGS: Readonly<Record<string, number>> = {
   'a spare that hangs during packet loss is reported, although its hub cannot rule out a blackout': 90,
   'after a ring for its node, a post names a guest that HA has given up on while its NAS is off': 95,
 }
-const STORIES = sample(Object.entries(FIXED_STORIES), ([, { broke }]) => !LESSER_FINDINGS.includes(broke))
+/** A night of a cluster costs three times as much as one of a single node, so CI plays only one in this many. */
+const CLUSTER_INTERVAL = 3
+const STORIES = sample(
+  Object.entries(FIXED_STORIES),
+  ([title, { broke, site }]) =>
+    !LESSER_FINDINGS.includes(broke) && (site.nodes === '1' || crc32(title) % CLUSTER_INTERVAL === 0),
+)
 
 test('every fixed story names the rule that it broke', () => {
   expect(Object.values(FIXED_STORIES).filter(({ broke }) => !(broke in RULES || broke in PROMISES))).toEqual([])

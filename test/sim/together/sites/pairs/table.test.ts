@@ -5,7 +5,7 @@ import { checkTable } from './check-table.ts'
 import { listPairs } from './stories.ts'
 
 /** CI plays about one story in this many. It chooses them by their names, so a new event does not change the others. */
-const SAMPLE_INTERVAL = 50
+const SAMPLE_INTERVAL = 100
 /** CI also plays these, each of which has shown a fault that an owner can meet. */
 const ALWAYS_PLAYED = [
   'vm: reboot-loop',
