@@ -67,3 +67,14 @@ test.each([
   const down = [{ ...record, alerts: firing.filter((alert) => alert === 'guest') }]
   expect(isAwaitingGuests(site, problem, down, firing)).toBe(isOpen)
 })
+
+test.each([
+  ['has yet to see', { stoppedMs: NOW.wallMs - 20 * MINUTE_MS }, true],
+  ['has seen', { upMs: NOW.wallMs - MINUTE_MS }, false],
+])('whether a late start that the record of its guest %s keeps a problem open', (_, run, isOpen) => {
+  const cause = { id: 'host/pve1', kind: 'host', cluster: 'home', hosts: ['pve1'], sinceMs: 0 }
+  const site = awaitGuest({})
+  const context = { ...site.getCheckContext(), evidence: { guestRuns: { 'qemu/100': { node: 'pve1', ...run } } } }
+  const started = { ...site, getCheckContext: () => context, previousGuestsByCause: { [cause.id]: ['home/qemu/100'] } }
+  expect(isAwaitingGuests(started, { cause, guests: [], goneMs: NOW.wallMs - 7 * MINUTE_MS }, [])).toBe(isOpen)
+})

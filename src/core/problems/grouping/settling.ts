@@ -43,13 +43,18 @@ export function isAwaitingGuests(
   const fates = listGuestFates(site, cause).filter(({ assessment }) => awaitsPaused || !assessment.wait?.isPaused)
   if (fates.some(({ assessment }) => assessment.wait?.isPaused)) return true
   if (waitedMs >= GUEST_REPAIR_MS) return false
-  if (fates.some(({ assessment }) => assessment.wait !== undefined)) return true
+  if (fates.some(isOnItsWay)) return true
   if (cause.downMs !== undefined && waitedMs < PATIENCE_MS && !down.some(isLate)) return true
   // A guest without an alert is named only by the summary, which must then not wait for its repair.
   const mayWait = ({ key }: GuestFate) => waitedMs < GUEST_START_MS || isReportedDown(site.state, key)
   if (fates.some((fate) => fate.outlook?.kind === 'expected' && mayWait(fate))) return true
   if (waitedMs >= GUEST_START_MS) return false
   return areGuestsUnread(site, record) || fates.some(mayStart)
+}
+
+/** A start can be listed before the guest's record has seen it, and has said whether a sign of life is owed. */
+function isOnItsWay({ assessment: { condition, stoppedMs, wait } }: GuestFate): boolean {
+  return wait !== undefined || (condition === 'booting' && stoppedMs !== undefined)
 }
 
 /** A guest that has only just been listed as running may still have its status from before the failure. */

@@ -38,7 +38,9 @@ test('a node’s all-clear does not name a dead application that only warns', as
 })
 
 deepTest('a node’s all-clear does not name an application that has responded', async () => {
-  const { wait, allClears } = await crash({ guests: [CHECKED] }, 0)
+  // The application is probed once a minute. With this boot, its turn comes before the all-clear.
+  const prepare = ({ world }) => Object.assign(world.hosts[0], { bootMs: world.hosts[0].bootMs + 24_000 })
+  const { wait, allClears } = await crash({ guests: [CHECKED] }, 0, { prepare })
   await wait(10)
   expect(allClears()).toEqual([expect.not.stringContaining('8096')])
 })
