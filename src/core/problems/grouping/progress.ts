@@ -4,7 +4,7 @@ import { isCriticalOrWorse } from '../../alert-catalog/severity.ts'
 import { isAlive } from '../../power/presence/presence.ts'
 import { measureSinceMs } from '../../queries/clock-step.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
-import { nodeToHostName } from '../../state/node-hosts.ts'
+import { findEventHost } from '../../state/node-hosts.ts'
 import { MINUTE_MS } from '../../time.ts'
 import { findGuestsDownMs } from '../down/guest-alerts.ts'
 import { toGuestRecordKey } from '../down/guests.ts'
@@ -25,11 +25,13 @@ import { asOutage, type Cause, type Downtime, isOutage, type ProblemContext, typ
 /** A failure still explains new alerts for this long after everything has come back. */
 const AFTERMATH_MS = 2 * MINUTE_MS
 
+const takesHostsDown = (cause: Cause) => isOutage(cause) || cause.kind === 'power'
+
 function isFailureRecent(site: ProblemContext, record: ProblemRecord): boolean {
   const { now } = site
   const { cause, downtime, goneMs = now.wallMs } = record
   const endedMs = Math.max(goneMs, downtime === undefined ? 0 : (downtime.endedMs ?? now.wallMs))
-  return (isOutage(cause) || cause.kind === 'power') && measureSinceMs(site, endedMs) < AFTERMATH_MS
+  return takesHostsDown(cause) && measureSinceMs(site, endedMs) < AFTERMATH_MS
 }
 
 /** Finds the cause of a new alert. Many alerts fire late, so the causes that have just cleared count too. */
@@ -70,11 +72,11 @@ function placeRepairNotice(
 ): CauseAssignment | undefined {
   if (!isRepairNotice({ alert }) || isCriticalOrWorse(alert.severity)) return undefined
   const [latest] = Object.values(state.guestRepairs)
-    .filter(({ cluster, node, startedAt }) => startedAt && nodeToHostName(state, cluster, node) === alert.labels.host)
+    .filter(({ cluster, node, startedAt }) => startedAt && findEventHost(state, cluster, node) === alert.labels.host)
     .toSorted((a, b) => (b.startedAt?.wallMs ?? 0) - (a.startedAt?.wallMs ?? 0))
   if (latest === undefined) return undefined
   const awaitsGuest = ({ cause, downEndsMs = {}, goneMs }: ProblemRecord) =>
-    (isOutage(cause) || cause.kind === 'power') &&
+    takesHostsDown(cause) &&
     goneMs !== undefined &&
     Object.hasOwn(downEndsMs, toGuestRecordKey(latest.cluster, latest.guest))
   const cause = openRecords.find(awaitsGuest)?.cause
