@@ -1,4 +1,5 @@
 import { JOURNAL_DELAY_MS } from '../reboots/journal-line.ts'
+import type { ExternalFacts } from './external-facts.ts'
 import type { GuestRuns } from './guest-runs.ts'
 import { isStartTask } from './guest-tasks.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
@@ -17,7 +18,7 @@ export type Startall = {
   readonly misdatedUpid?: string
 }
 
-export type StartallEvidence = {
+export type StartallEvidence = Pick<ExternalFacts, 'journalErrors'> & {
   readonly model: ClusterModel
   readonly runs: GuestRuns
   /** The whole task log of one node, if it has just been read. */
@@ -33,6 +34,8 @@ type EarlierStartall = Startall & { readonly bootedS: number }
 const SAME_BOOT_S = 60
 /** Unless something holds it back, the task of a boot begins within this uptime. */
 const PROMPT_STARTALL_S = 120
+/** A journal whose poll has failed is waited for this long. It may never be readable. */
+const FAILING_JOURNAL_WAIT_MS = 60_000
 
 /** Returns the `startall` of a node's current boot, or undefined if nothing shows that it has begun. */
 export function findStartall(node: string, evidence: StartallEvidence, last?: EarlierStartall): Startall | undefined {
@@ -49,7 +52,7 @@ export function findStartall(node: string, evidence: StartallEvidence, last?: Ea
   )
   const task = [...byId.values()].sort((a, b) => a.startS - b.startS).find((each) => !hasSkippedGuest(each, evidence))
   if (task !== undefined)
-    return { state: awaitsJournal(task, model) ? 'running' : getState(task), atS: getTaskTimeS(task) }
+    return { state: awaitsJournal(task, evidence) ? 'running' : getState(task), atS: getTaskTimeS(task) }
   if (ownLog === undefined) return undefined
   const misdated = findMisdatedStartall(node, ownLog, last, evidence)
   if (misdated !== undefined) return misdated
@@ -58,10 +61,11 @@ export function findStartall(node: string, evidence: StartallEvidence, last?: Ea
 }
 
 /** A late task may be a person's bulk start, which can end before the journal has shown that. */
-function awaitsJournal(task: Task, model: ClusterModel): boolean {
+function awaitsJournal(task: Task, { model, journalErrors }: StartallEvidence): boolean {
   const { nowS, bootedS = 0 } = getNodeTimes(model, task.node)
   const uptimeS = task.startS - getTaskBootS(task)
-  return uptimeS > PROMPT_STARTALL_S && Math.abs(nowS - bootedS - uptimeS) * 1000 < JOURNAL_DELAY_MS
+  const waitMs = journalErrors?.[task.node] === undefined ? JOURNAL_DELAY_MS : FAILING_JOURNAL_WAIT_MS
+  return uptimeS > PROMPT_STARTALL_S && Math.abs(nowS - bootedS - uptimeS) * 1000 < waitMs
 }
 
 /** Returns the latest `startall` in a node's own log, if its date is wrong and nothing places it in an earlier boot. */

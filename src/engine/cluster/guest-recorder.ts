@@ -96,7 +96,7 @@ export class GuestRecorder {
   /** Brings the records up to date, and returns them. Only the leader repairs guests. */
   update(
     facts: Pick<RepairEvidence, 'model' | 'oomKills' | 'reboots' | 'boots' | 'folders' | 'applications' | 'isMuted'> &
-      Pick<StartallEvidence, 'bulkStarts'>,
+      Pick<StartallEvidence, 'bulkStarts' | 'journalErrors'>,
     isLeader: boolean,
   ): ReadinessFacts {
     const { model, boots, folders } = facts

@@ -213,9 +213,9 @@ export class WatchedCluster {
     const oomKills = listWitnessedOomKills(this.#journals, model)
     const bulkStarts = listBulkStarts(this.#journals, model)
     const folders = this.#getLastValue(clusterSettingsReading, model)?.folders
-    const { reboots, applications, isMuted } = facts ?? {}
+    const { reboots, applications, isMuted, journalErrors } = facts ?? {}
     const readiness = this.#guests.update(
-      { model, boots: this.#boots, oomKills, bulkStarts, reboots, folders, applications, isMuted },
+      { model, boots: this.#boots, oomKills, bulkStarts, journalErrors, reboots, folders, applications, isMuted },
       this.#cluster.isLeader,
     )
     const guestRuns = readiness.runs

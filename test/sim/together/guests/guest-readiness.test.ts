@@ -81,20 +81,28 @@ describe('the startall of this boot', () => {
     expect(night.messages().includes('may be masked')).toBe(!isBack)
   })
 
-  test('a quick start of all guests in a masked boot waits for its line in the journal', async () => {
-    const night = await open(LONE)
-    const { world, cluster, epochMs } = night.site
-    night.act('startall-mask', { host: 'pve1' })
-    night.crash()
-    await night.wait(5)
-    const lines = ['Starting VM 100', 'Starting VM 101', 'Starting VM 102']
-    const task = night.addTask({ type: 'startall', id: '', lines, forMs: 1_000 })
-    for (const guest of ['webshop', 'postgres', 'wiki']) night.act('guest-start', { guest })
-    await night.wait(0.1)
-    const upid = formatUpid({ wallClock: new NodeWallClock(epochMs, 0, 1) }, task)
-    appendJournal(world, cluster, cluster.nodes[0], 'pvedaemon', `<root@pam> starting task ${upid}`)
-    expect(await night.comesBack('minecraft', 4)).toBe(false)
-  })
+  test.for([
+    ['is late', 0.1, undefined],
+    ['cannot be read for a moment', 0.6, { kind: 'journal', how: 'error' }],
+  ])(
+    'a quick start of all guests in a masked boot waits for its journal line, which %s',
+    async ([, minutes, fault]) => {
+      const night = await open(LONE)
+      const { world, cluster, epochMs } = night.site
+      night.act('startall-mask', { host: 'pve1' })
+      night.crash()
+      await night.wait(5)
+      const lines = ['Starting VM 100', 'Starting VM 101', 'Starting VM 102']
+      const task = night.addTask({ type: 'startall', id: '', lines, forMs: 1_000 })
+      for (const guest of ['webshop', 'postgres', 'wiki']) night.act('guest-start', { guest })
+      if (fault !== undefined) night.site.network.failingRequests.add(fault)
+      await night.wait(minutes)
+      night.site.network.failingRequests.clear()
+      const upid = formatUpid({ wallClock: new NodeWallClock(epochMs, 0, 1) }, task)
+      appendJournal(world, cluster, cluster.nodes[0], 'pvedaemon', `<root@pam> starting task ${upid}`)
+      expect(await night.comesBack('minecraft', 4)).toBe(false)
+    },
+  )
 
   test('a guest that has run in a masked boot is brought back after a kill', async () => {
     const night = await open(LONE)
