@@ -3,6 +3,7 @@ import type { MessageAlert } from '../../../src/core/alerts/message.ts'
 import { formatPastSummary, stripClusterName } from '../../../src/core/problems/format.ts'
 import { THREE_NODES } from '../together/night.ts'
 import { MINUTE_MS, Site } from '../together/site.ts'
+import { countWords, MAX_RING_WORDS } from '../together/sites/arrivals.ts'
 import { type Arrival, Audience, settingsWith } from './audience.ts'
 
 export type Night = {
@@ -84,7 +85,7 @@ function names({ text, message }: Arrival, { summary, description, labels }: Mes
 
 const SYMPTOMS = /^Pve(?:NodeOffline|MarginZero|VotesMissing|ViewStale|HaFence|GuestDown|StorageInactive|CephWarning)$/
 
-/** A channel that cannot edit need not hear of a symptom that has ended. */
+/** A symptom that has ended may go unnamed in a channel that cannot edit, or whose message had no room for it. */
 function isPastSymptom(audience: Audience, { labels, incident }: MessageAlert): boolean {
   const alerts = audience.on('webhook').flatMap(({ message }) => message.alerts)
   return (
@@ -115,7 +116,9 @@ export function checkNothingHiddenOrLate(audience: Audience): readonly string[] 
         ({ message }) => message.status === 'firing' && message.alerts[0]?.labels.severity === undefined,
       )
       expect(isCovered || audience.on(channel).some(isFresh), `${what}: nobody has heard of it`).toBe(true)
-      if (REWORDED.test(name) || (channel !== 'discord' && isPastSymptom(audience, alert))) continue
+      const screen = audience.screen(channel, atMs + SKEW_MS)
+      const hasRoom = countWords(`${screen.at(-1)?.text}\n• ${alert.summary}`) <= MAX_RING_WORDS
+      if (REWORDED.test(name) || (!(channel === 'discord' && hasRoom) && isPastSymptom(audience, alert))) continue
       expect(
         audience.on(channel).some((each) => names(each, alert)),
         `${what}: it is never named`,
@@ -126,7 +129,6 @@ export function checkNothingHiddenOrLate(audience: Audience): readonly string[] 
           `${what}: it did not notify`,
         ).toBe(true)
       if (channel !== 'discord') continue
-      const screen = audience.screen(channel, atMs + SKEW_MS)
       expect(
         screen.some((each) => names(each, alert)),
         `${what}: it is shown late`,

@@ -176,8 +176,8 @@ const MUTANTS: readonly (readonly [name: string, file: string, from: string, to:
   [
     'other hosts are probed late',
     'operations/off-period.ts',
-    'isRecoveryTestPowerCut(operation) ?',
-    'false ?',
+    'isRecoveryTestPowerCut(operation) ||',
+    'false ||',
     'if another host stops',
   ],
   [

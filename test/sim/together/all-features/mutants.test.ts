@@ -36,11 +36,21 @@ const instead =
 const also = (after: Action['request']['do'], request: Action['request']) =>
   instead((action) => (action.request.do === after ? [action, { ...action, purpose: 'order', request }] : [action]))
 
+/** The plan would disarm HA again in time, so that request is dropped. */
+function armInShutdown(site: Site): void {
+  let isArmed = false
+  instead((action) => {
+    if (action.request.do !== 'shutdown-node') return isArmed && action.request.do === 'quiet-ha' ? [] : [action]
+    isArmed = true
+    return [action, { ...action, purpose: 'order', request: { do: 'arm-ha', method: 'disarm' } }]
+  })(site)
+}
+
 const MUTANTS: readonly Mutant[] = [
   {
     name: 'HA is armed in the middle of the shutdown',
     story: 'HA stays disarmed if a timed disarm expires in the middle of the shutdown',
-    mutate: also('shutdown-node', { do: 'arm-ha', method: 'disarm' }),
+    mutate: armInShutdown,
     fault: /^pve1 fenced itself/,
   },
   {

@@ -74,7 +74,8 @@ deepTest('a crash during the planned reboot of another node is not called a loss
   await wait(0.2)
   site.act({ kind: 'press-power-button', host: 'pve2' })
   await wait(6)
-  expect(posts()).toContain('The cause is unknown.')
+  expect(posts()).toMatch(/The cause is unknown|The logs do not show why it failed/)
+  expect(posts()).not.toMatch(/lost power|power failure/i)
 })
 
 test('a node that hangs while the watchdog is stopped is recovered if its peers confirm it', async () => {

@@ -232,7 +232,8 @@ deepTest('nodes that have announced their shutdown are not reported as a mass fa
   await wait(ANNOUNCED)
   for (const host of ['pve1', 'pve2', 'pve3']) site.act({ kind: 'shutdown', host })
   await wait(4)
-  expect(posts()).toEqual([expect.stringContaining('will be left off')])
+  expect(posts().filter((text) => !text.includes('will be left off'))).toEqual([])
+  for (const host of ['pve1', 'pve2', 'pve3']) expect(posts().join()).toContain(`${host} was shut down`)
 })
 
 deepTest('two nodes that boot together are not reported as a mass failure', async () => {

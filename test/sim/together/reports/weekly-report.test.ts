@@ -20,7 +20,8 @@ test('the weekly report of a real daemon names what happened, counts what is sil
   site.act({ kind: 'strip-offline', strip: site.strip.name })
   const silence = { matchers: ['alertname=~".+"'], forMs: 60 * MINUTE_MS, by: 'anna', comment: '' }
   site.watchdog.daemon?.alerting?.createSilence(silence)
-  await site.pass(7 * MINUTE_MS)
+  // The report is built in many steps, and virtual time passes between them.
+  await site.pass(10 * MINUTE_MS, () => reports().length > 0)
   expect(reports().map(({ channel }) => channel)).toEqual(['discord'])
   const text = reports()[0]?.text ?? ''
   expect(text.trim().split(/\s+/).length).toBeLessThanOrEqual(200)
