@@ -223,7 +223,9 @@ export function describeStoppedGuest(guest: GuestModel, context: ClusterContext)
   const isCauseTold = stop !== undefined && (stop.cause !== 'unknown' || isMissedForApplication)
   const recordedCause = !isCauseTold ? '' : ` It ${describeStop(stop, guest.node)}.`
   // The record has no kills of HA guests, and none from before the watchdog started.
-  const wasKilled = context.open('PveGuestOomKilled').some(({ subject }) => subject === guest.id)
+  // The alert about a kill outlasts the restart, after which a person may stop the guest.
+  const wasKilled =
+    stop?.cause !== 'person' && context.open('PveGuestOomKilled').some(({ subject }) => subject === guest.id)
   const cause = wasKilled ? ' The OOM killer terminated it because memory ran out.' : recordedCause
   return words`${markGuest(guest)} is stopped on ${guest.node}, although ${reason}.${cause}${quoteStartError(guest, context)}`
 }
