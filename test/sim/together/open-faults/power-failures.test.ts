@@ -5,6 +5,7 @@ import { realCore } from '../../core.ts'
 import { Audience } from '../../problems/audience.ts'
 import { guardsOf, site as watchedSite, withPolicy } from '../../scenarios/scenario.ts'
 import { fullSite, host, MINUTE, ref } from '../../setup.ts'
+import { awaitJournalRead } from '../request-counts.ts'
 import type { Site } from '../site.ts'
 import { playStory } from '../sites/night.ts'
 import type { SiteSpec } from '../sites/traits.ts'
@@ -121,7 +122,7 @@ describe('a hung node whose peer is off', () => {
         qdevice: 'outside',
         outlets: 'unmetered',
       })
-      // At this moment of the journal poll, the node stops responding before the watchdog reads that it shuts down.
+      await awaitJournalRead(site, 'pve2')
       site.act({ kind: 'shutdown', host: 'pve2' })
       await wait(12)
       expect([stateOf('pve2'), refusals('pve2')]).toEqual(['standby', ['shut-down']])
@@ -137,7 +138,7 @@ describe('a hung node whose peer is off', () => {
     async () => {
       const { site, wait, cuts, stateOf, refusals } = await openSite({ outlets: 'unmetered' })
       site.act({ kind: 'break-boot', host: 'pve2', bootCount: 1 })
-      // At this moment of the journal poll, the node stops responding before the watchdog reads that it reboots.
+      await awaitJournalRead(site, 'pve2')
       site.act({ kind: 'reboot', host: 'pve2' })
       await wait(20, () => cuts().length > 0)
       expect(stateOf('pve2')).not.toMatch(/^(?:up|standby)$/)

@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest'
 import { MINUTE } from '../../setup.ts'
+import { awaitJournalRead } from '../request-counts.ts'
 import { playStory } from '../sites/night.ts'
 import { FIXED, openSite } from './known-failure.ts'
 
 test('known failure: onWedged applies to a node that left its cluster and booted while the watchdog was stopped', async () => {
   const { site, wait, stateOf, refusals } = await openSite({ onWedged: 'cycle' })
+  await awaitJournalRead(site, 'pve3')
   site.act({ kind: 'reboot', host: 'pve3' })
   await wait(2, () => stateOf('pve3') === 'booting')
   site.kill(2 * MINUTE)
@@ -19,7 +21,7 @@ test('known failure: a spare behind a hub rings if it hangs during packet loss',
     site: { spare: 'yes', hub: 'outside' },
     episodes: [
       [3, 'packet loss', '', 18],
-      [4, 'hang', 'pve3'],
+      [5, 'hang', 'pve3'],
     ],
   })
   expect(findings, FIXED).toContainEqual(expect.objectContaining({ kind: 'not rung', subject: 'pve3' }))

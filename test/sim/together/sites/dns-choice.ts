@@ -1,4 +1,5 @@
-import { DNS_ID } from '../../../../src/core/guests/applications/ports.ts'
+// `compare` loads this file beside older programs, which lack `DNS_ID`.
+import * as ports from '../../../../src/core/guests/applications/ports.ts'
 import { BY } from '../episodes.ts'
 import type { Site } from '../site.ts'
 
@@ -7,7 +8,7 @@ export function letDnsRing(site: Site, name: string): void {
   const { watchdog, cluster } = site
   const guest = cluster.guests.find((each) => each.name === name)
   if (guest === undefined) return
-  const answer = { cluster: cluster.name, guest: guest.id, id: DNS_ID, rings: true }
+  const answer = { cluster: cluster.name, guest: guest.id, id: ports.DNS_ID, rings: true }
   const outcome = watchdog.inProcess(() => watchdog.daemon?.applicationChoices()?.answer([answer], BY))
   if (outcome?.ok !== true) site.fault(`the DNS of ${name} has not been found`)
 }

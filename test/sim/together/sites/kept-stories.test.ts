@@ -27,6 +27,7 @@ const LESSER_FINDINGS = [
 const LONG_RINGS: Readonly<Record<string, number>> = {
   'an update does not reboot a node that a Ceph pool needs': 100,
   'a late message does not ask the owner to restart a host that is already booting': 130,
+  'a new leader knows that the former one has power-cycled a node': 90,
   'a new leader repeats what a stopped update needs from the owner': 85,
   'a swapped outlet is not cut again if its first cut ended before the neighbour was missed': 95,
   'a spare that hangs during packet loss is reported, although its hub cannot rule out a blackout': 90,
