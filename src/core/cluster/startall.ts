@@ -1,5 +1,4 @@
 import { JOURNAL_DELAY_MS } from '../reboots/journal-line.ts'
-import type { ExternalFacts } from './external-facts.ts'
 import type { GuestRuns } from './guest-runs.ts'
 import { isStartTask } from './guest-tasks.ts'
 import type { ClusterModel, GuestModel } from './model-types.ts'
@@ -18,13 +17,15 @@ export type Startall = {
   readonly misdatedUpid?: string
 }
 
-export type StartallEvidence = Pick<ExternalFacts, 'journalErrors'> & {
+export type StartallEvidence = {
   readonly model: ClusterModel
   readonly runs: GuestRuns
   /** The whole task log of one node, if it has just been read. */
   readonly taskLog?: { readonly node: string; readonly tasks: readonly Task[] }
   /** The IDs of the `startall` tasks that the journals show to be a person's. */
   readonly bulkStarts?: readonly string[]
+  /** Why the last poll of each node's journal has failed, if it has. */
+  readonly journalErrors?: Readonly<Record<string, unknown>>
 }
 
 /** The `startall` of an earlier boot, and when that boot began. */
