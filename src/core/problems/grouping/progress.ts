@@ -18,14 +18,20 @@ import { isOngoing, isRepairNotice } from './members.ts'
 import { combineOutage, isSameProblem } from './outages.ts'
 import type { ProblemRecord } from './record.ts'
 import { toSituation } from './situation.ts'
-import { asOutage, type Cause, type Downtime, isOutage, type ProblemContext, type ProblemMember } from './types.ts'
+import {
+  asOutage,
+  type Cause,
+  type Downtime,
+  isOutage,
+  type ProblemContext,
+  type ProblemMember,
+  takesHostsDown,
+} from './types.ts'
 
 // The causes are derived anew from each state. This file follows a stored problem from one state to the next.
 
 /** A failure still explains new alerts for this long after everything has come back. */
 const AFTERMATH_MS = 2 * MINUTE_MS
-
-const takesHostsDown = (cause: Cause) => isOutage(cause) || cause.kind === 'power'
 
 function isFailureRecent(site: ProblemContext, record: ProblemRecord): boolean {
   const { now } = site

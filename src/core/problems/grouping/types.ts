@@ -170,3 +170,5 @@ export type ProblemMemory = {
 
 /** The inputs, other than alerts, that are needed to build the list of problems. */
 export type ProblemContext = Site & ProblemMemory
+
+export const takesHostsDown = (cause: Cause) => isOutage(cause) || cause.kind === 'power'

@@ -41,6 +41,7 @@ import {
   type OutageCause,
   type ProblemContext,
   type ProblemMember,
+  takesHostsDown,
 } from '../grouping/types.ts'
 import type { ProblemAlert } from '../types.ts'
 import { listAwaitedApplications } from './awaited-applications.ts'
@@ -98,7 +99,7 @@ export function buildResolutionSummary(
     ...outsiders.map(({ summary }) => summary),
     ...(isUnread ? ['The state of its guests is unknown'] : []),
   ]
-  const awaitedApplications = isOutage(cause) || cause.kind === 'power' ? listAwaitedApplications(fates) : []
+  const awaitedApplications = takesHostsDown(cause) ? listAwaitedApplications(fates) : []
   const summary = {
     ...ending,
     lines: [
