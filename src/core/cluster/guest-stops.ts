@@ -181,7 +181,11 @@ function findCause(guest: GuestModel, history: GuestHistory, evidence: StopEvide
   const feature = findStoppingFeature(guest, evidence)
   if (feature !== undefined) return { cause: feature, atS: Math.max(lasting(feature).atS, task?.startS ?? 0) }
   if (hasMissedStart && bootedS !== undefined) return { cause: 'boot-start', atS: bootedS }
-  if (stop?.cause === 'io-error' && mayHaveStoppedWithNode(history, evidence.model)) return stop
+  if (stop?.cause === 'io-error') {
+    const kill = findKillWhileFrozen(guest, history, evidence)
+    if (kill !== undefined) return kill
+    if (mayHaveStoppedWithNode(history, evidence.model)) return stop
+  }
   const request = evidence.state.guestRecords[`${evidence.model.cluster}/${guest.id}`]?.stopRequest
   const reset = findResetStop(guest, history, request, evidence.tasks)
   if (reset !== undefined) return reset
@@ -195,6 +199,22 @@ function findCause(guest: GuestModel, history: GuestHistory, evidence: StopEvide
   const found = findCauseWithoutTask(guest, { ...history, stop: unexplained }, evidence)
   const hasCrashed = found.cause === 'unknown' && isContainerCrash(guest, history, found, evidence)
   return hasCrashed ? { cause: 'crash', atS: found.atS } : found
+}
+
+function findKillWhileFrozen(guest: GuestModel, history: GuestHistory, evidence: StopEvidence): GuestStop | undefined {
+  const { model } = evidence
+  const { seenS, task, stoppedMs = model.at.wallMs } = history
+  if (seenS === undefined || task !== undefined) return undefined
+  const stoppedS = getNodeTimes(model, guest.node).nowS - (model.at.wallMs - stoppedMs) / 1000
+  return findKill(guest, seenS, stoppedS, evidence)
+}
+
+function findKill(guest: GuestModel, aliveS: number, stoppedS: number, evidence: StopEvidence): GuestStop | undefined {
+  const killedS = evidence.oomKills
+    .filter((kill) => kill.guest === guest.id)
+    .map(({ at }) => toNodeTimeS(evidence.model, guest.node, at))
+    .find((atS) => atS > aliveS && Math.abs(atS - stoppedS) < POLL_DELAY_S)
+  return killedS === undefined ? undefined : { cause: 'oom', atS: killedS }
 }
 
 function mayHaveStoppedWithNode({ node, task, stoppedMs = Infinity }: GuestHistory, model: ClusterModel): boolean {
@@ -258,11 +278,8 @@ function findCauseWithoutTask(guest: GuestModel, history: GuestHistory, evidence
   const wasStoppedBeforeBoot =
     current.cause === 'unknown' && current.atS > aliveS - SAME_EVENT_S && current.atS < bootedS
   if (aliveS < bootedS && !wasStoppedBeforeBoot) return explainBoot(guest, aliveS, current, evidence)
-  const killedS = evidence.oomKills
-    .filter((kill) => kill.guest === guest.id)
-    .map(({ at }) => toNodeTimeS(evidence.model, guest.node, at))
-    .find((atS) => atS > aliveS && Math.abs(atS - current.atS) < POLL_DELAY_S)
-  if (killedS !== undefined) return { cause: 'oom', atS: killedS }
+  const kill = findKill(guest, aliveS, current.atS, evidence)
+  if (kill !== undefined) return kill
   // Proxmox forgets a reboot that times out, so a guest that powers off later would stay off.
   const { rebootRequestedS = Infinity } =
     evidence.state.guestApplications[`${evidence.model.cluster}/${guest.id}`] ?? {}
