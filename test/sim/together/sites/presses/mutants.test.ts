@@ -36,7 +36,7 @@ test.each([
     fault: 'the reply to a choice leaves out its effect on another application',
     edits: edit('../engine/guests/applications/tracker.ts', ', ...sideEffects]', ']'),
     kind: 'outlook not named',
-    first: 19,
+    first: 94,
   },
   {
     fault: 'a dialog counts several alerts, but names only the first',
