@@ -4,6 +4,7 @@ import type { GuestAssessment } from '../../assessment/types.ts'
 import type { ExternalFacts } from '../../cluster/external-facts.ts'
 import { isLockInUse } from '../../cluster/guest-locks.ts'
 import { isSilenced, shouldRun } from '../../cluster/guest-state.ts'
+import { listNodeNamesForHosts } from '../../cluster/host-matching.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
 import { findBlockingCephProblem, findMissingStorage, listNodeStorages } from '../../cluster/storage-problems.ts'
 import { CONSOLE_TASKS, isRunning, isTaskForGuest } from '../../cluster/tasks.ts'
@@ -11,6 +12,7 @@ import type { Task } from '../../cluster/types.ts'
 import type { Hold } from '../../codes.ts'
 import { getDependencies, listServices } from '../../dependencies/queries.ts'
 import { findSubnet, ROUTED } from '../../dependencies/subnets.ts'
+import { listMaintenanceRequests } from '../../power/requests.ts'
 import type { GuestMonitorState } from '../../state/features/guests.ts'
 import { getRoundState } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
@@ -35,6 +37,16 @@ export type Surroundings = {
   readonly toHoldTarget: (guest: GuestModel) => HoldTarget
   readonly assess: (guest: GuestModel) => GuestAssessment
   readonly isOwnBoot: (guest: GuestModel, bootMs: number) => boolean
+}
+
+/** Returns the surroundings after an order has led to `state`. The facts still count a maintenance that it has ended. */
+export function withOrder(surroundings: Surroundings, state: State): Surroundings {
+  const { model, facts } = surroundings
+  const isReleased = (host: string) =>
+    listMaintenanceRequests(surroundings.state, host).length > 0 && listMaintenanceRequests(state, host).length === 0
+  const hostsExpectedAway = (facts.hostsExpectedAway ?? []).filter((host) => !isReleased(host))
+  const nodesExpectedDown = listNodeNamesForHosts(hostsExpectedAway, model.nodes, facts.hosts ?? [])
+  return { ...surroundings, state, facts: { ...facts, hostsExpectedAway, nodesExpectedDown } }
 }
 
 /** Returns the reason why a guest's applications are not expected to answer now. */

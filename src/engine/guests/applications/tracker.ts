@@ -11,7 +11,7 @@ import {
   applyChoice,
   type RingAnswer,
 } from '../../../core/guests/applications/choices.ts'
-import { measureUptimeMs, type Surroundings } from '../../../core/guests/applications/excuses.ts'
+import { measureUptimeMs, type Surroundings, withOrder } from '../../../core/guests/applications/excuses.ts'
 import { listWatched } from '../../../core/guests/applications/health.ts'
 import { followHistory } from '../../../core/guests/applications/history.ts'
 import { finishRecord, isUnsettled, listLostRings, listSettled } from '../../../core/guests/applications/migrated.ts'
@@ -193,7 +193,7 @@ export class ApplicationTracker implements ApplicationFacts {
     return (guest, assumed) => {
       const watched = this.#assume(guest, assumed)
       if (!mayRestart(watched)) return new Map()
-      context ??= this.createRestartContext({ ...this.getSurroundings(), state })
+      context ??= this.createRestartContext(withOrder(this.getSurroundings(), state))
       const evidence = collectRestartEvidence(watched, context)
       const { restartHold } = watched.observations
       const observed = HOLDS_OF_ORDERS.includes(restartHold?.code ?? '') ? undefined : restartHold

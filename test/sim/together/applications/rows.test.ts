@@ -180,3 +180,16 @@ test('the dialog of a maintenance says that it silences the applications on its 
   await night.wait(2)
   expect(await listOutlooks(night)).toEqual(['Silent'])
 })
+
+test.each([0.5, 10])(
+  'after %d min of maintenance, the dialog of its end names the restart that it releases',
+  async (minutes) => {
+    const night = await open({ guests: [{ ...CHECKED, restart: true }] })
+    await night.wait(3)
+    await night.daemon().order({ order: 'maintenance', host: 'pve1', forMs: 3_600_000, reason: 'work', by: 'anna' })
+    await night.wait(minutes)
+    const ending = { order: 'maintenance-end', host: 'pve1' }
+    const { will } = (await ask(night, (daemon) => buildPreview(daemon, ending))).value
+    expect(will).toContain('A dead application can then restart minecraft (103) again.')
+  },
+)
