@@ -115,7 +115,7 @@ describe.skipIf(reason)('the first steps after an installation from a clone, fol
     expect(checked.output).toContain(`The service cannot read ${file}.`)
     expect((await debian.owner('sudo systemctl restart proxmox-watchdog')).code).not.toBe(0)
     expect(await service('ExecMainStatus')).toBe('78')
-    const remedy = /risk: The service cannot read \S+ (sudo .*) \[file-out-of-reach\]/.exec(checked.output)?.[1]
+    const remedy = /risk: The service cannot read \S+ Run `(sudo .*)`\. \[file-out-of-reach\]/.exec(checked.output)?.[1]
     const fixed = await debian.owner(`${remedy}\nsudo systemctl restart proxmox-watchdog`)
     expect(fixed).toMatchObject({ code: 0 })
   })
