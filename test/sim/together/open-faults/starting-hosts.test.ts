@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Site } from '../site.ts'
+import { playStory } from '../sites/night.ts'
 import { FIXED, openSite } from './known-failure.ts'
 
 // Each title states the right behaviour. The assertions with `FIXED` hold today's wrong result, and fail once it is fixed.
@@ -57,4 +58,15 @@ test('known failure: a node that is turned off in its POST stays off, although i
   site.act({ kind: 'hold-power-button', host: 'pve1' })
   await wait(10)
   expect(cuts(), FIXED).toEqual(['pve1', 'pve1'])
+})
+
+test('known failure: a node that draws 6.5 W when off is not cut if its owner starts it after a power failure', async () => {
+  const { findings } = await playStory({
+    site: { nodes: '1', upses: 'one', watts: '6.5 and 9' },
+    episodes: [
+      [0.1, 'blackout', '', 20],
+      [22.6, 'button'],
+    ],
+  })
+  expect(findings, FIXED).toMatchObject([{ kind: 'cut while booting' }])
 })

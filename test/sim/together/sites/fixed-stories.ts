@@ -638,11 +638,8 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
   },
   'nodes that draw 6.5 W when off are started although the repeat of their accepted shutdown has failed': {
     broke: 'not started',
-    site: { version: '7.4', ha: 'yes', guestStop: 'slow', upses: 'one', watts: '6.5 and 9', firmware: 'last state' },
-    episodes: [
-      [0.174, 'blackout', '', 17],
-      [6.078, 'upsd silent', '', 8],
-    ],
+    site: { upses: 'one', watts: '6.5 and 9' },
+    episodes: [[0.1, 'blackout', '', 20]],
   },
   'a server that draws 14 W when off is started after a shutdown on battery that only its peers saw': {
     broke: 'not started',
