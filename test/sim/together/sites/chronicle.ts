@@ -64,7 +64,7 @@ export class Chronicle {
   /** The nodes whose outlets the owner has turned off. */
   readonly switchedOff = new Set<string>()
   /** The guests that the owner has told to stop, until they run again or Proxmox is due to start them at boot. */
-  readonly stoppedGuests = new Map<Guest, { readonly isThroughProxmox: boolean }>()
+  readonly stoppedGuests = new Map<Guest, { readonly isThroughProxmox: boolean; readonly atMs: number }>()
   /** The nodes that an update has rebooted, until they are up again. */
   readonly rebootedByUpdate = new Set<string>()
   /** The nodes that reboot by themselves after a panic, until they are up again or lose power. */
@@ -151,7 +151,7 @@ export class Chronicle {
   }
 
   noteStop(guest: Guest, isThroughProxmox: boolean): void {
-    this.stoppedGuests.set(guest, { isThroughProxmox })
+    this.stoppedGuests.set(guest, { isThroughProxmox, atMs: this.#site.time.nowMs })
   }
 
   /** Returns what has held back the start at boot on a guest's node, unless HA has the guest or it has run since. */

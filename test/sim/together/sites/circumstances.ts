@@ -13,6 +13,7 @@ const BOOT_GRACE_MS = 600_000
 const LONG_BEFORE_MS = 600_000
 /** A blackout this soon after a host fell silent can explain that silence. */
 const SAME_BLACKOUT_MS = 150_000
+const TASK_POLL_MS = 30_000
 
 /** Lists what is also so in the world when a rule is broken. */
 export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronicle, subject: string): Circumstance[] {
@@ -25,6 +26,8 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
   const absence = chronicle.absenceOf(subjectNode)
   const subjectGuest = cluster.guests.find(({ name }) => name === subject)
   const guestAbsence = chronicle.absenceOf(subjectGuest)
+  const guestStop = subjectGuest && chronicle.stoppedGuests.get(subjectGuest)
+  const guestNodeAbsence = chronicle.absenceOf(cluster.nodes.find(({ name }) => name === subjectGuest?.node))
   // The configuration has the nodes on the outlets in their order.
   const outlet = subjectNode?.host.supplies[0]
   const intended = spec.mapping === 'swapped' ? outlet && cluster.nodes[outlet.index] : undefined
@@ -109,6 +112,10 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       subjectGuest !== undefined &&
       guestAbsence?.isStopUnseen === true &&
       chronicle.stoppedGuests.get(subjectGuest)?.isThroughProxmox === false,
+    'shut down just before its node failed':
+      guestStop?.isThroughProxmox === true &&
+      guestNodeAbsence?.by === 'fault' &&
+      Math.abs(guestNodeAbsence.atMs - guestStop.atMs) < TASK_POLL_MS,
     'upsd shut down by its owner': chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.by === 'owner',
     'only its power devices in reach': network.isSwitchDown,
     'no node had its address lately': site.time.nowMs - chronicle.withoutAddressAtMs < LONG_BEFORE_MS,

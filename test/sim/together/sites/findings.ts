@@ -110,6 +110,7 @@ export type Circumstance =
   | 'upsd lost on battery'
   | 'upsd silent on battery'
   | 'powered off just before its node failed'
+  | 'shut down just before its node failed'
   | 'pveproxy down since the shutdown'
   | 'upsd shut down by its owner'
   | 'only its power devices in reach'

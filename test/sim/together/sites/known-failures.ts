@@ -306,4 +306,29 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     matches: (finding) =>
       is(finding, 'not reported', 'no node had its address lately') && finding.subject.startsWith('the application of'),
   },
+  {
+    title: 'a guest that was shut down just before its node failed is said to be started again',
+    story: {
+      site: { nodes: '4', guestStop: 'slow', bootSeconds: '590' },
+      episodes: [
+        [0.485, 'guest shutdown', 'minecraft'],
+        [0.679, 'panic', 'pve4'],
+      ],
+    },
+    matches: (finding) =>
+      is(finding, 'untrue', 'shut down just before its node failed') && finding.sentence.endsWith('not startable'),
+  },
+  {
+    title: 'a ring that has waited for a failed switch calls running guests down if it leaves before the next round',
+    story: {
+      site: { router: 'guest', upses: 'one', upsd: 'guest', hub: 'guest' },
+      episodes: [
+        [0.356, 'switch fails', '', 12],
+        [8.112, 'guest poweroff', 'minecraft'],
+      ],
+    },
+    matches: (finding) =>
+      is(finding, 'untrue', 'router is a guest', 'switch just back', 'nothing else to fall silent') &&
+      finding.sentence.endsWith('was not down'),
+  },
 ]
