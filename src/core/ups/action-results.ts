@@ -48,7 +48,7 @@ const backoff: Backoff = (outcome, attempts) => {
 function handleHostResult(editor: OutageEditor, host: HostProgress, result: ActionResult): void {
   const mayBoot = host.step === 'starting' && result.outcome !== 'failed'
   editor.setHost(host.host, {
-    attempt: { taken: host.attempt.taken, ...finishActionAttempt(editor.draft, host.attempt, result, backoff) },
+    attempt: finishActionAttempt(editor.draft, host.attempt, result, backoff),
     ...(mayBoot ? { switchedOnAt: wakePacketSentAt(host, editor.now) } : {}),
   })
 }

@@ -159,10 +159,7 @@ export type ActionAttempt = {
   readonly askedAt?: Instant
   /** The deadline for the action's result. After it, the action is considered lost and may be retried. */
   readonly lostAt?: Instant
-  /**
-   * Whether the last action was accepted. An accepted action is repeated only if it turns out to have no effect. The
-   * shutdown of a host stays accepted, whatever becomes of its repeats.
-   */
+  /** Whether the last action was accepted. An accepted action is repeated only if it turns out to have no effect. */
   readonly taken?: boolean
   /** The earliest time of the next retry. */
   readonly nextAt?: Instant

@@ -545,9 +545,7 @@ function sendShutdownCommand(editor: OutageEditor, host: HostProgress): void {
   if (isRetry && !isShutdownWarranted(editor, host) && (attempt.taken === true || !isSameBoot(host, editor.now))) return
   const by = methods[Math.floor(attempt.attempts / ATTEMPTS_PER_METHOD) % methods.length] ?? 'api'
   const action = { do: 'shutdown-node', cluster: host.cluster, node: host.node, host: host.host, by } as const
-  const sent = sendPowerPlanAction(editor.draft, attempt, action, SHUTDOWN_ACTION_TIMEOUT_MS)
-  // A host that has obeyed cannot accept a repeat, so only the first acceptance says anything.
-  editor.setHost(host.host, { attempt: { ...sent, taken: attempt.taken } })
+  editor.setHost(host.host, { attempt: sendPowerPlanAction(editor.draft, attempt, action, SHUTDOWN_ACTION_TIMEOUT_MS) })
 }
 
 function isShutdownWarranted({ state, policy, outage, now }: OutageEditor, host: HostProgress): boolean {

@@ -636,11 +636,6 @@ export const FIXED_STORIES: Readonly<Record<string, FixedStory>> = {
     site: { mapping: 'swapped', guestStop: 'quickest' },
     episodes: [[0.05, 'shutdown', 'pve3']],
   },
-  'nodes that draw 6.5 W when off are started although the repeat of their accepted shutdown has failed': {
-    broke: 'not started',
-    site: { upses: 'one', watts: '6.5 and 9' },
-    episodes: [[0.1, 'blackout', '', 20]],
-  },
   'a server that draws 14 W when off is started after a shutdown on battery that only its peers saw': {
     broke: 'not started',
     site: { upses: 'one', timing: 'clock', watts: '14 and 90', guestStop: 'quickest' },

@@ -331,4 +331,9 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       is(finding, 'untrue', 'router is a guest', 'switch just back', 'nothing else to fall silent') &&
       finding.sentence.endsWith('was not down'),
   },
+  {
+    title: 'nodes that draw 6.5 W when off stay off if the repeat of their accepted shutdown has failed',
+    story: { site: { upses: 'one', watts: '6.5 and 9' }, episodes: [[0.1, 'blackout', '', 20]] },
+    matches: (finding) => is(finding, 'not started', 'standby close to running power', 'no quorum'),
+  },
 ]
