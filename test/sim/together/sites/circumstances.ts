@@ -116,6 +116,8 @@ export function listCircumstances(site: Site, spec: SiteSpec, chronicle: Chronic
       guestStop?.isThroughProxmox === true &&
       guestNodeAbsence?.by === 'fault' &&
       Math.abs(guestNodeAbsence.atMs - guestStop.atMs) < TASK_POLL_MS,
+    'lost with a node that is back':
+      guestAbsence?.by === 'fault' && guestAbsence.isWithNode === true && guestNodeAbsence === undefined,
     'upsd shut down by its owner': chronicle.absenceAt(serviceAddress(spec, 'upsd'))?.by === 'owner',
     'only its power devices in reach': network.isSwitchDown,
     'no node had its address lately': site.time.nowMs - chronicle.withoutAddressAtMs < LONG_BEFORE_MS,

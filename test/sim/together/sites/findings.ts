@@ -111,6 +111,7 @@ export type Circumstance =
   | 'upsd silent on battery'
   | 'powered off just before its node failed'
   | 'shut down just before its node failed'
+  | 'lost with a node that is back'
   | 'pveproxy down since the shutdown'
   | 'upsd shut down by its owner'
   | 'only its power devices in reach'

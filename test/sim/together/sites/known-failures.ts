@@ -336,4 +336,23 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     story: { site: { upses: 'one', watts: '6.5 and 9' }, episodes: [[0.1, 'blackout', '', 20]] },
     matches: (finding) => is(finding, 'not started', 'standby close to running power', 'no quorum'),
   },
+  {
+    title: 'no post names a VM that sticks in its boot after its node has failed, while the UPS is silent on battery',
+    story: {
+      site: {
+        upses: 'one',
+        upsd: 'guest',
+        timer: 'proved',
+        application: { guest: 'webshop', restart: true },
+        on: { upsd: 'pve2' },
+      },
+      episodes: [
+        [0, 'guest sticks', 'webshop'],
+        [20.779, 'blackout', '', 2],
+        [20.962, 'upsd silent', '', 45],
+        [23.836, 'hang', 'pve1'],
+      ],
+    },
+    matches: (finding) => is(finding, 'not reported', 'lost with a node that is back', 'upsd silent on battery'),
+  },
 ]
