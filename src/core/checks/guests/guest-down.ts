@@ -23,6 +23,7 @@ import {
 import { guestRebooting } from './guest-rebooting.ts'
 import { guestStuck } from './guest-stuck.ts'
 import { explainStillDown, isAwaitingHaRepair, listGuestsLeftDown, quoteStartError } from './losses.ts'
+import { isTroubleAfterKill } from './oom-kills.ts'
 
 const start = (text: string, lead: string, onPage?: string) => action({ order: 'start', text, lead, onPage })
 
@@ -223,9 +224,8 @@ export function describeStoppedGuest(guest: GuestModel, context: ClusterContext)
   const isCauseTold = stop !== undefined && (stop.cause !== 'unknown' || isMissedForApplication)
   const recordedCause = !isCauseTold ? '' : ` It ${describeStop(stop, guest.node)}.`
   // The record has no kills of HA guests, and none from before the watchdog started.
-  // The alert about a kill outlasts the restart, after which a person may stop the guest.
-  const wasKilled =
-    stop?.cause !== 'person' && context.open('PveGuestOomKilled').some(({ subject }) => subject === guest.id)
+  const hasKillAlert = context.open('PveGuestOomKilled').some(({ subject }) => subject === guest.id)
+  const wasKilled = hasKillAlert && stop?.cause !== 'person' && !isTroubleAfterKill(guest, context)
   const cause = wasKilled ? ' The OOM killer terminated it because memory ran out.' : recordedCause
   return words`${markGuest(guest)} is stopped on ${guest.node}, although ${reason}.${cause}${quoteStartError(guest, context)}`
 }

@@ -89,6 +89,21 @@ export function findLastKillMs(context: ClusterContext, id: string): number | un
   return kills.length === 0 ? undefined : Math.max(...kills.map(({ at }) => at.wallMs))
 }
 
+/**
+ * The alert about a kill outlasts the restart. Reports whether the guest has come back since, so that what is wrong with it
+ * now has another cause.
+ */
+export function isTroubleAfterKill(guest: GuestModel, context: ClusterContext): boolean {
+  const alert = context.open('PveGuestOomKilled').find(({ subject }) => subject === guest.id)
+  if (alert === undefined) return false
+  const { sinceMs = 0, stop, wait } = assessGuest(guest, context)
+  if (stop?.cause === 'oom') return false
+  if (wait !== undefined) return wait.isRoutine === true
+  const killedMs = Math.max(alert.since.wallMs, findLastKillMs(context, guest.id) ?? 0)
+  const { startedMs = 0 } = context.evidence.guestRuns?.[guest.id] ?? {}
+  return startedMs > killedMs && sinceMs > startedMs
+}
+
 function findRecentKills(context: ClusterContext): Finding[] {
   const findings = new Map<string, Finding>()
   for (const { guest: id, node, limit, isFatal, at } of listOomKills(context)) {

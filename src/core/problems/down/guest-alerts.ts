@@ -12,7 +12,7 @@ import {
 import type { GuestAssessment } from '../../assessment/types.ts'
 import type { ClusterContext } from '../../checks/frame/check.ts'
 import { awaitsGatedStart, findOutlook } from '../../checks/guests/losses.ts'
-import { findLastKillMs } from '../../checks/guests/oom-kills.ts'
+import { findLastKillMs, isTroubleAfterKill } from '../../checks/guests/oom-kills.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { measureSinceMs } from '../../queries/clock-step.ts'
 import { activePowerOutage } from '../../queries/supply.ts'
@@ -38,6 +38,7 @@ export function findAlertStanding(site: Site, labels: Labels, startsMs: number):
   const context = findReportedCondition(alertname) && findCheckContext(site, cluster)
   if (context === undefined) return {}
   const standings = listAlertGuests(site, labels).map((guest): GuestStanding => {
+    if (isAlert(alertname, 'PveGuestOomKilled') && isTroubleAfterKill(guest, context)) return { guestState: 'back' }
     const assessment = assessGuest(guest, context)
     return {
       ...findExcuses(assessment, labels, startsMs, site.now.wallMs),

@@ -1,28 +1,32 @@
-import { beforeAll, expect, test } from 'vitest'
-import { FIXED } from '../open-faults/known-failure.ts'
+import { expect, test } from 'vitest'
 import { isRing } from '../sites/arrivals.ts'
 import { type Night, playStory } from '../sites/night.ts'
+import type { Story } from '../sites/story.ts'
 import { MINI_PC, SUBJECT } from '../sites/traits.ts'
 
-let night: Night
+// The alert about a kill for memory stays open for ten minutes after the restart. It does not explain what fails meanwhile.
 
-beforeAll(async () => {
-  night = await playStory({
-    site: { ...MINI_PC, subject: 'vm' },
-    episodes: [
-      [0, 'guest killed', SUBJECT],
-      [6, 'guest stopped', SUBJECT],
-      [16, 'guest started', SUBJECT],
-    ],
-  })
+const play = (...episodes: Story['episodes']) => playStory({ site: { ...MINI_PC, subject: 'vm' }, episodes })
+const listStops = ({ diary }: Night) => diary.filter((line) => /trouble-observed: .* is stopped on/.test(line))
+const listRings = ({ posts }: Night) => posts.filter(isRing).map(({ text }) => text.split('\n')[0])
+
+test('a shutdown soon after a kill is not blamed on the OOM killer, and the next start does not ring', async () => {
+  const night = await play([0, 'guest killed', SUBJECT], [6, 'guest stopped', SUBJECT], [16, 'guest started', SUBJECT])
+  expect(listStops(night)).toEqual([expect.stringContaining('It was stopped by root@pam.')])
+  expect(listRings(night)).toEqual([])
 })
 
-test('a shutdown soon after a kill for memory is not blamed on the OOM killer', () => {
-  expect(night.diary.filter((line) => /trouble-observed: .* is stopped on/.test(line))).toEqual([
-    expect.stringContaining('It was stopped by root@pam.'),
-  ])
+test('a poweroff soon after a kill rings as a stop, and is not blamed on the OOM killer', async () => {
+  const night = await play([0, 'guest killed', SUBJECT], [6, 'guest poweroff', SUBJECT])
+  expect(listStops(night)).toEqual([expect.not.stringContaining('OOM')])
+  expect(listRings(night)).toEqual([expect.stringContaining('is down but should be running')])
 })
 
-test('known failure: the start after such a shutdown rings', () => {
-  expect(night.posts.filter(isRing), FIXED).toHaveLength(1)
+test('an application whose failure is the third of a day does not make the kill before it ring', async () => {
+  const night = await play(
+    [0, 'application is away', SUBJECT, 8],
+    [11, 'guest killed', SUBJECT],
+    [13, 'application is away', SUBJECT, 8],
+  )
+  expect(listRings(night)).toEqual([expect.stringContaining('port 8080'), expect.stringContaining('port 8080')])
 })
