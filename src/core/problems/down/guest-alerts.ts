@@ -38,8 +38,10 @@ export function findAlertStanding(site: Site, labels: Labels, startsMs: number):
   const context = findReportedCondition(alertname) && findCheckContext(site, cluster)
   if (context === undefined) return {}
   const standings = listAlertGuests(site, labels).map((guest): GuestStanding => {
-    if (isAlert(alertname, 'PveGuestOomKilled') && isTroubleAfterKill(guest, context)) return { guestState: 'back' }
     const assessment = assessGuest(guest, context)
+    // The later trouble has alerts of its own, and its time counts from its own start.
+    if (isAlert(alertname, 'PveGuestOomKilled') && isTroubleAfterKill(guest, context))
+      return { guestState: 'back', downMs: assessment.sinceMs }
     return {
       ...findExcuses(assessment, labels, startsMs, site.now.wallMs),
       ...(!isOwnFault(guest, assessment, context) && { isUncounted: true }),

@@ -22,6 +22,15 @@ test('a poweroff soon after a kill rings as a stop, and is not blamed on the OOM
   expect(listRings(night)).toEqual([expect.stringContaining('is down but should be running')])
 })
 
+test('after the ring for a crash soon after a kill, a start that sticks rings again', async () => {
+  const night = await play(
+    [0, 'guest killed', SUBJECT],
+    [2.5, 'guest dies', SUBJECT],
+    [8.5, 'start sticks', SUBJECT, 24],
+  )
+  expect(listRings(night)).toEqual([expect.stringContaining('is down'), expect.stringContaining('no sign of life')])
+})
+
 test('an application whose failure is the third of a day does not make the kill before it ring', async () => {
   const night = await play(
     [0, 'application is away', SUBJECT, 8],
