@@ -164,6 +164,30 @@ describe('OOM kills', () => {
       evaluateCheck(runningGuestsCheck, { cluster, open: openAlert('PveGuestOomKilled') }).observations[0]?.sentence,
     ).toMatch(/OOM killer/)
   })
+
+  test.each([
+    ['for no known cause', 'unknown', undefined, false],
+    ['with a further kill in its record', 'oom', undefined, true],
+    ['with a further kill in the journal', 'unknown', kill('/qemu.slice/100.scope'), true],
+  ] as const)('a guest is restarted after a kill, and stops %s', (_, cause, journal, isKilled) => {
+    const run = {
+      node: 'pve1',
+      startedMs: ago(800).wallMs,
+      stoppedMs: ago(300).wallMs,
+      stop: { cause, atS: NOW_S - 300 },
+    }
+    const { observations } = evaluateCheck(
+      { ...runningGuestsCheck, journals: oomKills.journals },
+      {
+        cluster: clusterWith({ status: 'stopped', haState: 'started' }),
+        open: openAlert('PveGuestOomKilled'),
+        evidence: { guestRuns: { 'qemu/100': run } },
+        journal,
+        journalAgeS: 300,
+      },
+    )
+    expect(observations[0]?.sentence.includes('The OOM killer terminated it')).toBe(isKilled)
+  })
 })
 
 describe('disks of containers', () => {

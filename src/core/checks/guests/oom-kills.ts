@@ -1,5 +1,5 @@
 import type { Present } from '../../alert-catalog/text.ts'
-import { assessGuest } from '../../assessment/assess.ts'
+import { assessGuest, isExpectedToRun } from '../../assessment/assess.ts'
 import { describeLeftoverLock } from '../../cluster/guest-locks.ts'
 import { isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../cluster/model-types.ts'
@@ -96,10 +96,13 @@ export function findLastKillMs(context: ClusterContext, id: string): number | un
 export function isTroubleAfterKill(guest: GuestModel, context: ClusterContext): boolean {
   const alert = context.open('PveGuestOomKilled').find(({ subject }) => subject === guest.id)
   if (alert === undefined) return false
-  const { sinceMs = 0, stop, wait } = assessGuest(guest, context)
+  const assessment = assessGuest(guest, context)
+  const { sinceMs = 0, cause, stop, wait } = assessment
   if (stop?.cause === 'oom') return false
+  // No other alert would report this stop.
+  if (cause === 'unexplained' && !isExpectedToRun(guest, assessment)) return false
   if (wait !== undefined) return wait.isRoutine === true
-  const killedMs = Math.max(alert.since.wallMs, findLastKillMs(context, guest.id) ?? 0)
+  const killedMs = Math.max(alert.since?.wallMs ?? 0, findLastKillMs(context, guest.id) ?? 0)
   const { startedMs = 0 } = context.evidence.guestRuns?.[guest.id] ?? {}
   return startedMs > killedMs && sinceMs > startedMs
 }

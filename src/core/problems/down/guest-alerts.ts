@@ -39,12 +39,17 @@ export function findAlertStanding(site: Site, labels: Labels, startsMs: number):
   if (context === undefined) return {}
   const standings = listAlertGuests(site, labels).map((guest): GuestStanding => {
     const assessment = assessGuest(guest, context)
-    // The later trouble has alerts of its own, and its time counts from its own start.
+    const counting: GuestStanding = isOwnFault(guest, assessment, context) ? {} : { isUncounted: true }
+    // The later trouble has alerts of its own. An unexplained stop needs a record, which remembers that it has rung.
     if (isAlert(alertname, 'PveGuestOomKilled') && isTroubleAfterKill(guest, context))
-      return { guestState: 'back', downMs: assessment.sinceMs }
+      return {
+        ...counting,
+        guestState: 'back',
+        downMs: assessment.cause === 'unexplained' ? assessment.sinceMs : undefined,
+      }
     return {
       ...findExcuses(assessment, labels, startsMs, site.now.wallMs),
-      ...(!isOwnFault(guest, assessment, context) && { isUncounted: true }),
+      ...counting,
       ...findReturn(site, { ...assessment, guest }, context, { labels, startsMs }),
     }
   })

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
+import { MINUTE_MS } from '../site.ts'
 import { isRing } from '../sites/arrivals.ts'
-import { type Night, playStory } from '../sites/night.ts'
+import { DUSK_MS, type Night, playStory } from '../sites/night.ts'
 import type { Story } from '../sites/story.ts'
 import { MINI_PC, SUBJECT } from '../sites/traits.ts'
 
@@ -14,6 +15,29 @@ test('a shutdown soon after a kill is not blamed on the OOM killer, and the next
   const night = await play([0, 'guest killed', SUBJECT], [6, 'guest stopped', SUBJECT], [16, 'guest started', SUBJECT])
   expect(listStops(night)).toEqual([expect.stringContaining('It was stopped by root@pam.')])
   expect(listRings(night)).toEqual([])
+})
+
+test('a shutdown after two kills is no third failure', async () => {
+  const night = await play(
+    [0, 'guest killed', SUBJECT],
+    [4, 'guest killed', SUBJECT],
+    [8, 'guest stopped', SUBJECT],
+    [10, 'guest started', SUBJECT],
+  )
+  expect(listRings(night)).toEqual([])
+})
+
+test('a crash soon after a kill rings at once if the guest has no alert of its own for that', async () => {
+  const { posts } = await playStory({
+    site: {},
+    episodes: [
+      [0, 'guest killed', 'minecraft'],
+      [6, 'guest dies', 'minecraft'],
+    ],
+  })
+  const rings = posts.filter(isRing)
+  expect(rings).toHaveLength(1)
+  expect(rings[0].atMs - DUSK_MS).toBeLessThan(9 * MINUTE_MS)
 })
 
 test('a poweroff soon after a kill rings as a stop, and is not blamed on the OOM killer', async () => {
