@@ -45,7 +45,7 @@ export function findAlertStanding(site: Site, labels: Labels, startsMs: number):
       return {
         ...counting,
         guestState: 'back',
-        downMs: assessment.cause === 'unexplained' ? assessment.sinceMs : undefined,
+        downMs: assessment.cause === 'unexplained' ? assessment.stoppedMs : undefined,
       }
     return {
       ...findExcuses(assessment, labels, startsMs, site.now.wallMs),

@@ -27,6 +27,17 @@ test('a shutdown after two kills is no third failure', async () => {
   expect(listRings(night)).toEqual([])
 })
 
+test('a crash after a kill is not counted a second time if its node reboots', async () => {
+  const night = await play(
+    [0, 'guest stopped', SUBJECT],
+    [7, 'guest started', SUBJECT],
+    [7.83, 'guest killed', SUBJECT],
+    [10.67, 'guest dies', SUBJECT],
+    [11.52, 'reboot', 'pve1'],
+  )
+  expect(listRings(night)).toEqual([])
+})
+
 test('a crash soon after a kill rings at once if the guest has no alert of its own for that', async () => {
   const { posts } = await playStory({
     site: {},
