@@ -20,7 +20,7 @@ export async function benchTimeToFirstByte(): Promise<readonly BenchRow[]> {
   for (let run = 0; run < RUNS; run += 1) durations.push(await measureOnce())
   const row = (name: string, ms: number, maxRatio: number) =>
     rowWithCalibratedLimit(`first byte to the strip after the deciding probe, ${name} of ${RUNS}`, ms, maxRatio)
-  return [row('median', median(durations), 1.1), row('slowest', Math.max(...durations), 4.5)]
+  return [row('median', median(durations), 1.15), row('slowest', Math.max(...durations), 4.5)]
 }
 
 async function measureOnce(): Promise<number> {

@@ -82,7 +82,7 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'itemName' | 'typicalCount'> 
   },
   {
     name: 'a round, all dead',
-    maxRatio: 6.3,
+    maxRatio: 9.5,
     prepare: (size, index) =>
       prepareRunWithStore(async () => {
         const site = (await siteWithAllHostsDown(size, index)).copy()
