@@ -2,9 +2,9 @@ import { SystemClock } from '../src/app/system-clock.ts'
 import { InProcess } from '../test/e2e/site/in-process.ts'
 import { LabSite } from '../test/e2e/site/lab-site.ts'
 import { until } from '../test/e2e/site/until.ts'
-import { rowWithCalibratedLimit } from './calibration.ts'
-import { median } from './median.ts'
-import type { BenchRow } from './row.ts'
+import { measureWorkloadMs } from './calibration.ts'
+import { type MeasurementPair, selectMedianByRatio } from './median.ts'
+import { type BenchRow, rowWithMaxRatio } from './row.ts'
 
 const RUNS = 5
 const HUNG_HOST = 'pve2'
@@ -16,11 +16,16 @@ const HUNG_HOST = 'pve2'
  * power strip.
  */
 export async function benchTimeToFirstByte(): Promise<readonly BenchRow[]> {
-  const durations: number[] = []
-  for (let run = 0; run < RUNS; run += 1) durations.push(await measureOnce())
-  const row = (name: string, ms: number, maxRatio: number) =>
-    rowWithCalibratedLimit(`first byte to the strip after the deciding probe, ${name} of ${RUNS}`, ms, maxRatio)
-  return [row('median', median(durations), 1.15), row('slowest', Math.max(...durations), 4.5)]
+  const pairs: MeasurementPair[] = []
+  while (pairs.length < RUNS) pairs.push({ measured: await measureOnce(), baseline: measureWorkloadMs() })
+  const slowest = pairs.reduce((a, b) => (b.measured > a.measured ? b : a))
+  const row = (name: string, pair: MeasurementPair, maxRatio: number) =>
+    rowWithMaxRatio(maxRatio, {
+      name: `first byte to the strip after the deciding probe, ${name} of ${RUNS} (peer: calibration)`,
+      ...pair,
+      unit: 'ms',
+    })
+  return [row('median', selectMedianByRatio(pairs), 1.15), row('slowest', slowest, 4.5)]
 }
 
 async function measureOnce(): Promise<number> {
