@@ -13,9 +13,10 @@ import { type BenchModule, type BenchRow, rowWithMaxRatio, rowWithoutLimit } fro
 
 const LEASE_MS = 15_000
 const MAX_FAILOVER_TIME_IN_LEASES = 2
-const WARM_UP_MS = 10_000
-/** The idle measurement lasts for one probe round at the default interval. */
-const IDLE_MEASUREMENT_MS = 30_000
+/** About half a minute after its start, a daemon spends several idle minutes' worth of CPU time once. */
+const WARM_UP_MS = 45_000
+/** The idle measurement lasts for two probe rounds and one check of the devices. */
+const IDLE_MEASUREMENT_MS = 60_000
 const OUTLETS = [0, 1, 2, 3]
 
 /**
