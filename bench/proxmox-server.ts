@@ -44,7 +44,7 @@ function apiResponseData(node: string, path: string): unknown {
     case '/cluster/ha/status/manager_status':
       return { manager_status: { node_status: Object.fromEntries(nodes.map((name) => [name, 'online'])) } }
     case '/cluster/tasks':
-      return Array.from({ length: 100 }, (_, i) => ({ upid: `UPID:${node}:${i}:`, node, type: 'vzdump', starttime: i }))
+      return Array.from({ length: 100 }, (_, i) => endedBackup(i))
     case '/nodes/{node}/status':
       return { uptime: Math.floor(process.uptime()), loadavg: ['1', '1', '1'], memory: {}, rootfs: {}, cpuinfo: {} }
     case '/nodes/{node}/journal':
@@ -56,6 +56,12 @@ function apiResponseData(node: string, path: string): unknown {
     default:
       return []
   }
+}
+
+/** Every node lists the same tasks, as in a real cluster. The log of a task that comes and goes would be read again and again. */
+function endedBackup(index: number): unknown {
+  const node = nodes[index % NODES]
+  return { upid: `UPID:${node}:${index}:`, node, type: 'vzdump', starttime: index, endtime: index + 1, status: 'OK' }
 }
 
 function guestResources(): unknown[] {

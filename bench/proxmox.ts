@@ -12,8 +12,10 @@ import { collectGarbage } from './gc.ts'
 import { type BenchRow, rowWithAbsoluteLimit } from './row.ts'
 
 const POLL_MS = 15_000
-/** The clock runs this many times faster than real time, so a poll interval takes a quarter of a second. */
-const CLOCK_SPEEDUP = 60
+/** The clock runs this many times faster than real time, so a poll interval takes a second. */
+const CLOCK_SPEEDUP = 15
+/** The share of the due polls that must happen. A machine that cannot keep up would make each of them look cheaper. */
+const MIN_POLLED_SHARE = 0.9
 const WARM_UP_POLLS = 40
 const POLLS = 40
 /**
@@ -24,7 +26,7 @@ const DEAD_NODE_CLOCK_SPEEDUP = 10
 const POLLS_WITH_DEAD_NODE = 4
 const MAX_CALLS_PER_POLL = 40
 const MAX_KB_PER_POLL = 65
-const MAX_CPU_RATIO = 10
+const MAX_CPU_RATIO = 12
 const MAX_DATA_AGE_IN_POLLS = 2
 /** The maximum heap growth. Only the `proxmox-memory` benchmark runs enough polls to reveal a small leak. */
 const MAX_GROWTH_MB = 1
@@ -37,7 +39,7 @@ type Server = { readonly child: ChildProcess; readonly ports: readonly number[] 
 
 /** Measures the cost of polling five nodes with 500 guests. The nodes are emulated by another process. */
 export async function benchProxmoxPolling(): Promise<readonly BenchRow[]> {
-  const server = await startServer()
+  const server = await startServer(CLOCK_SPEEDUP)
   try {
     return [
       ...(await withClusterWatch(server, CLOCK_SPEEDUP, measureSteadyState)),
@@ -51,7 +53,7 @@ export async function benchProxmoxPolling(): Promise<readonly BenchRow[]> {
 
 /** Measures heap growth over 10,000 polls, which simulates 42 hours in about 15 minutes. */
 export async function benchProxmoxMemory(): Promise<readonly BenchRow[]> {
-  const server = await startServer()
+  const server = await startServer(LONG_RUN_CLOCK_SPEEDUP)
   try {
     return [await withClusterWatch(server, LONG_RUN_CLOCK_SPEEDUP, measureHeapGrowth)]
   } finally {
@@ -62,20 +64,16 @@ export async function benchProxmoxMemory(): Promise<readonly BenchRow[]> {
 
 async function measureHeapGrowth(watch: ClusterWatch, clock: PacedClock): Promise<BenchRow> {
   await clock.sleep(WARM_UP_POLLS * POLL_MS)
-  const countPolls = () => {
-    const statusStats = watch.stats().filter(({ section }) => section === 'status')
-    return Math.min(...statusStats.map(({ calls }) => calls))
-  }
-  const initialPolls = countPolls()
+  const initialPolls = countPolls(watch)
   const samples: number[] = []
-  while (countPolls() - initialPolls < LONG_RUN_POLLS) {
+  while (countPolls(watch) - initialPolls < LONG_RUN_POLLS) {
     const next = initialPolls + (samples.length + 1) * POLLS_PER_HEAP_SAMPLE
-    while (countPolls() < next) await clock.sleep(POLL_MS)
+    while (countPolls(watch) < next) await clock.sleep(POLL_MS)
     samples.push(measureHeapMb())
   }
   const quarter = Math.floor(samples.length / 4)
   const growthMb = Math.min(...samples.slice(-quarter)) - Math.min(...samples.slice(0, quarter))
-  const name = `5 Proxmox nodes and 500 guests: heap grown over ${countPolls() - initialPolls} polls, last quarter against first`
+  const name = `5 Proxmox nodes and 500 guests: heap grown over ${countPolls(watch) - initialPolls} polls, last quarter against first`
   return buildResultRow(name, Math.max(0, growthMb), MAX_GROWTH_MB, 'MB')
 }
 
@@ -109,12 +107,15 @@ async function measureSteadyState(watch: ClusterWatch, clock: PacedClock): Promi
   await clock.sleep(WARM_UP_POLLS * POLL_MS)
   const heapBefore = measureHeapMb()
   const before = requestTotals(watch)
+  const pollsBefore = countPolls(watch)
   const cpuBefore = readCpuSeconds().self
   const startedAt = clock.now()
   await clock.sleep(POLLS * POLL_MS)
   const cpuUsedSeconds = readCpuSeconds().self - cpuBefore
   const polls = elapsedMs(startedAt, clock.now()) / POLL_MS
   const after = requestTotals(watch)
+  const polled = countPolls(watch) - pollsBefore
+  if (polled < MIN_POLLED_SHARE * POLLS) throw new Error(`A node was polled only ${polled} of ${POLLS} times.`)
   const views = Object.values(watch.views().views)
   const guestCount = Object.keys(views[0]?.guests?.value ?? {}).length
   if (views.length !== 5 || guestCount !== 100)
@@ -158,6 +159,12 @@ async function measureWithDeadNode(watch: ClusterWatch, clock: PacedClock, serve
   )
 }
 
+/** Returns how often the node with the fewest polls has been polled. */
+function countPolls(watch: ClusterWatch): number {
+  const statusStats = watch.stats().filter(({ section }) => section === 'status')
+  return Math.min(...statusStats.map(({ calls }) => calls))
+}
+
 function requestTotals(watch: ClusterWatch): { readonly calls: number; readonly bytes: number } {
   const stats = watch.stats()
   return {
@@ -176,9 +183,9 @@ function buildResultRow(name: string, measured: number, limit: number, unit: str
   return rowWithAbsoluteLimit(limit, { name, measured, unit })
 }
 
-async function startServer(): Promise<Server> {
+async function startServer(pace: number): Promise<Server> {
   const program = fileURLToPath(new URL('./proxmox-server.ts', import.meta.url))
-  const args = [program, String(CLOCK_SPEEDUP)]
+  const args = [program, String(pace)]
   const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] })
   const [output] = await once(child.stdout, 'data')
   return { child, ports: String(output).trim().split(' ').map(Number) }
