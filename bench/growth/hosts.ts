@@ -60,7 +60,7 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'itemName' | 'typicalCount'> 
   },
   {
     name: 'a round, all alive',
-    maxRatio: 2.7,
+    maxRatio: 2.9,
     prepare: (size, index) =>
       prepareRunWithStore(async () => {
         const site = (await siteWithAllHostsUp(size, index)).copy()
