@@ -1,3 +1,4 @@
+import type { MeasurementPair } from './median.ts'
 import { type BenchRow, rowWithMaxRatio } from './row.ts'
 
 const WORKLOAD_ROWS = 10_000
@@ -9,13 +10,12 @@ const RUNS = 30
 
 /** Returns a result row that passes if a duration is at most `maxRatio` times that of the calibration workload. */
 export function rowWithCalibratedLimit(name: string, ms: number, maxRatio: number, unit = 'ms'): BenchRow {
-  const baseline = measureWorkloadMs()
-  return rowWithMaxRatio(maxRatio, {
-    name: `${name} (peer: calibration)`,
-    measured: ms,
-    baseline,
-    unit,
-  })
+  return rowWithCalibratedPair(name, { measured: ms, baseline: measureWorkloadMs() }, maxRatio, unit)
+}
+
+/** Returns the same row for a duration whose calibration has already been measured. */
+export function rowWithCalibratedPair(name: string, pair: MeasurementPair, maxRatio: number, unit = 'ms'): BenchRow {
+  return rowWithMaxRatio(maxRatio, { name: `${name} (peer: calibration)`, ...pair, unit })
 }
 
 export function measureWorkloadMs(): number {

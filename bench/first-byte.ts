@@ -2,9 +2,9 @@ import { SystemClock } from '../src/app/system-clock.ts'
 import { InProcess } from '../test/e2e/site/in-process.ts'
 import { LabSite } from '../test/e2e/site/lab-site.ts'
 import { until } from '../test/e2e/site/until.ts'
-import { measureWorkloadMs } from './calibration.ts'
+import { measureWorkloadMs, rowWithCalibratedPair } from './calibration.ts'
 import { type MeasurementPair, selectMedianByRatio } from './median.ts'
-import { type BenchRow, rowWithMaxRatio } from './row.ts'
+import type { BenchRow } from './row.ts'
 
 const RUNS = 5
 const HUNG_HOST = 'pve2'
@@ -20,11 +20,7 @@ export async function benchTimeToFirstByte(): Promise<readonly BenchRow[]> {
   while (pairs.length < RUNS) pairs.push({ measured: await measureOnce(), baseline: measureWorkloadMs() })
   const slowest = pairs.reduce((a, b) => (b.measured > a.measured ? b : a))
   const row = (name: string, pair: MeasurementPair, maxRatio: number) =>
-    rowWithMaxRatio(maxRatio, {
-      name: `first byte to the strip after the deciding probe, ${name} of ${RUNS} (peer: calibration)`,
-      ...pair,
-      unit: 'ms',
-    })
+    rowWithCalibratedPair(`first byte to the strip after the deciding probe, ${name} of ${RUNS}`, pair, maxRatio)
   return [row('median', selectMedianByRatio(pairs), 1.15), row('slowest', slowest, 4.5)]
 }
 

@@ -1,4 +1,4 @@
-import { measureWorkloadMs } from '../calibration.ts'
+import { measureWorkloadMs, rowWithCalibratedPair } from '../calibration.ts'
 import { collectGarbage } from '../gc.ts'
 import { type MeasurementPair, selectMedianByRatio } from '../median.ts'
 import { type BenchRow, rowWithMaxRatio } from '../row.ts'
@@ -68,8 +68,8 @@ export async function measureAgainstCalibration(
   const pairs: MeasurementPair[] = []
   while (pairs.length < CALIBRATED_PAIRS)
     pairs.push({ measured: await measureBatch(prepare, size, 1), baseline: measureWorkloadMs() })
-  const title = `${name}, ${size.toLocaleString('en')} ${itemName}, median of ${CALIBRATED_PAIRS} (peer: calibration)`
-  return rowWithMaxRatio(maxRatio, { name: title, ...selectMedianByRatio(pairs), unit: 'CPU ms' })
+  const title = `${name}, ${size.toLocaleString('en')} ${itemName}, median of ${CALIBRATED_PAIRS}`
+  return rowWithCalibratedPair(title, selectMedianByRatio(pairs), maxRatio, 'CPU ms')
 }
 
 /**
